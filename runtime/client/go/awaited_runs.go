@@ -13,10 +13,8 @@ type runID struct{ job, run string }
 
 // endedRun is what the monitor has learnt of a run's end.
 type endedRun struct {
-	summary  *api.TasksRunFacts // Nil if the run is missing or unreadable.
-	final    *namedTask         // The only final task, if the reply has brought it.
-	tasks    []api.TasksTaskFacts
-	hasTasks bool
+	summary *api.TasksRunFacts // Nil if the run is missing or unreadable.
+	outcome *api.TasksOutcome  // Of the only final task, if the reply has brought it.
 }
 
 // runWait is one caller's wait for a run.
@@ -172,10 +170,7 @@ func (a *awaitedRuns) replied(serial uint64, runs []api.TasksEndedRun) {
 	a.mutex.Lock()
 	defer a.mutex.Unlock()
 	for _, run := range runs {
-		id, ended := runID{run.Job, run.Run}, endedRun{summary: run.Summary}
-		if run.Details != nil {
-			ended.final = &namedTask{run.Task, api.TasksDescribeTaskResult(*run.Details)}
-		}
+		id, ended := runID{run.Job, run.Run}, endedRun{run.Summary, run.Outcome}
 		for wait := range a.wanted[id] {
 			if wait.began < serial || !wait.isRepeated && run.Summary != nil {
 				a.finishLocked(wait, ended, nil)

@@ -3,17 +3,16 @@ package troupe
 import (
 	"context"
 	"errors"
+	"net/url"
 
 	"troupe.example/troupe/api"
 )
 
-// invoke completes a call of the package api, and passes it to send.
-func (c *Client) invoke(ctx context.Context, call api.Call, send func(request) (*response, error)) ([]byte, error) {
-	call, err := c.withComponent(ctx, call)
-	if err != nil {
-		return nil, err
-	}
-	answer, err := send(request{Call: withOwnJobFlag(ctx, call)})
+// invoke passes a call of the package api to send. It names the calling task, because a run that the
+// task starts in its own job would otherwise wait for it.
+func invoke(ctx context.Context, call api.Call, send func(request) (*response, error)) ([]byte, error) {
+	job, assignment := ownTask(ctx)
+	answer, err := send(request{Call: call, task: url.PathEscape(orDefault(assignment, job))})
 	if err != nil {
 		return nil, err
 	}
@@ -27,7 +26,7 @@ func (s sessionless) Invoke(parent context.Context, call api.Call) ([]byte, erro
 	c := s.client
 	ctx, cancel := join(parent, c.ctx)
 	defer cancel()
-	body, err := c.invoke(ctx, call, func(r request) (*response, error) { return c.transport.send(ctx, r) })
+	body, err := invoke(ctx, call, func(r request) (*response, error) { return c.transport.send(ctx, r) })
 	if err != nil && c.ctx.Err() != nil && !errors.Is(err, ErrOutcomeUnknown) {
 		return nil, ErrClosed
 	}
@@ -43,7 +42,7 @@ func (r repeatable) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.client.invoke(ctx, call, func(each request) (*response, error) {
+	return invoke(ctx, call, func(each request) (*response, error) {
 		each.idempotent = true
 		return s.send(ctx, each)
 	})

@@ -17,8 +17,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
-	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -55,16 +55,17 @@ type Options struct {
 
 // Client is a connection to an ensemble. It implements api.Caller.
 type Client struct {
-	options    Options
-	transport  transport
-	ctx        context.Context // Ends with Close.
-	cancel     context.CancelFunc
-	shared     *renewedSession
-	sessions   sync.Map // Its keys are the sessions that Close must end.
-	idle       idleSessions
-	components components
-	monitors   sync.Map      // A *runMonitor for each Job.Component.
-	runReads   chan struct{} // Limits the concurrent reads of all handles of runs.
+	options      Options
+	transport    transport
+	ctx          context.Context // Ends with Close.
+	cancel       context.CancelFunc
+	shared       *renewedSession
+	sessions     sync.Map // Its keys are the sessions that Close must end.
+	idle         idleSessions
+	defaultLocks atomic.Pointer[lockComponent]
+	lockMounts   sync.Map      // The name of the component at each mount.
+	monitors     sync.Map      // A *runMonitor for each Job.Component.
+	runReads     chan struct{} // Limits the concurrent reads of all handles of runs.
 }
 
 // Connect opens a session. ctx limits only the connecting.
@@ -97,7 +98,6 @@ func Connect(ctx context.Context, options Options) (*Client, error) {
 	t.http.MaxIdleConnsPerHost, t.http.IdleConnTimeout = 16, 20*time.Second // The server allows 30 s.
 	t.http.DialContext = dial
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.components.searching = make(chan struct{}, 1)
 	c.runReads = make(chan struct{}, maxRunReads)
 	c.shared = c.newRenewedSession(false)
 	if err := c.open(ctx, statedTimeout); err != nil {
@@ -117,13 +117,12 @@ func (c *Client) open(ctx context.Context, statedTimeout time.Duration) (permane
 				"lower it, or raise the server's sessions.timeout.max", statedTimeout, session.Timeout)
 			return nil
 		}
-		if err == nil || c.options.WaitForServer && !strings.Contains(err.Error(), wrongAddress) {
+		missing := &Error{}
+		errors.As(err, &missing)
+		if err == nil || c.options.WaitForServer && !missing.isWrongAddress {
 			return err
 		}
-		permanent = err
-		var missing *Error
-		if errors.As(err, &missing) && missing.Code == ErrUnavailable.Code &&
-			missing != ErrUnavailable && !strings.Contains(missing.Detail, wrongAddress) {
+		if permanent = err; missing.Code == ErrUnavailable.Code && missing != ErrUnavailable && !missing.isWrongAddress {
 			missing.Detail += "; to wait for a server, set Options.WaitForServer"
 		}
 		return nil

@@ -142,8 +142,10 @@ func (c *consumer) reportFailure(d *delivery, failure error) {
 	logf, later := c.client.options.Logf, retryLaterError{}
 	isFinal := isPermanent(failure)
 	isPostponed := !isFinal && errors.As(failure, &later)
-	nack := api.QueuesNackParams{Queue: c.Name, Receipt: d.Receipt, Reason: errorText(failure),
-		DelayMs: api.Ptr(delayAfter(c.RetryDelay, d.Deliveries).Milliseconds())}
+	nack := api.QueuesNackParams{Queue: c.Name, Receipt: d.Receipt, Reason: errorText(failure)}
+	if c.RetryDelay != Backoff { // Without a delay, the server backs off.
+		nack.DelayMs = api.Ptr(c.RetryDelay.Milliseconds())
+	}
 	if isPostponed {
 		nack.DelayMs = api.Ptr(millisecondsUp(shorter(later.delay, maxMessageDelay)))
 	} else {

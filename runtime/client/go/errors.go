@@ -22,9 +22,12 @@ type Error struct {
 	// ResultGone is set with outcome_unknown if the server no longer has the result for a retry.
 	ResultGone bool `json:"result_gone"`
 
-	inDoubt   bool // The request may have taken effect.
-	isJobFull bool
-	cause     error
+	// RecipeCode is a recipe's more exact name for a refusal, such as job_full. errors.Is tests it too.
+	RecipeCode string `json:"recipe_code"`
+
+	inDoubt        bool // The request may have taken effect.
+	isWrongAddress bool // The port answers in another protocol.
+	cause          error
 }
 
 // Targets for errors.Is.
@@ -80,7 +83,7 @@ func (e *Error) Is(target error) bool {
 	other, ok := target.(*Error)
 	return ok && (other.Code == e.Code ||
 		other.Code == ErrOutcomeUnknown.Code && e.inDoubt ||
-		other.Code == ErrJobFull.Code && e.isJobFull ||
+		other.Code == e.RecipeCode && e.RecipeCode != "" ||
 		other.Code == ErrSessionExpired.Code && e.Code == "session_lost") // The lock recipe's name.
 }
 

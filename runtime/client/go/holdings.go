@@ -2,7 +2,6 @@ package troupe
 
 import (
 	"context"
-	"math/rand"
 	"time"
 )
 
@@ -265,17 +264,4 @@ func firstBatch(deliveries []*delivery) []*delivery {
 		deliveries = deliveries[:maxBatch]
 	}
 	return deliveries[:len(deliveries):len(deliveries)]
-}
-
-// delayAfter returns how long a message waits after the failure of this delivery.
-func delayAfter(retryDelay time.Duration, deliveries int64) time.Duration {
-	if retryDelay != Backoff {
-		return retryDelay
-	}
-	const ceiling = 4 * time.Minute // The jitter adds up to a quarter, which makes five minutes.
-	delay := time.Second
-	for ; deliveries > 1 && delay < ceiling; deliveries-- {
-		delay = shorter(2*delay, ceiling)
-	}
-	return delay + time.Duration(rand.Int63n(int64(delay/4)))
 }

@@ -6,7 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"regexp"
-	"strings"
+	"sort"
 	"time"
 	"unicode/utf8"
 
@@ -34,7 +34,7 @@ var plainKey = regexp.MustCompile(`^[a-zA-Z0-9_-]{1,64}$`)
 // methods.
 type Job struct {
 	Name      string
-	Component string // If it is empty, the client finds the component.
+	Component string // If it is empty, the server finds the component.
 
 	client *Client
 }
@@ -100,6 +100,7 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 	if isResultGone(err) { // The run has started.
 		reply, err = api.TasksStartRunResult{}, nil
 	}
+	var problem *Error
 	switch {
 	case errors.Is(err, ErrOutcomeUnknown):
 		return run, newError(ErrOutcomeUnknown, "%v may have started; start it again with the key %s (%w)",
@@ -107,26 +108,14 @@ func (j *Job) StartWith(ctx context.Context, parameters []byte, options RunOptio
 	case errors.Is(err, ErrUnavailable):
 		return nil, newError(ErrUnavailable, "%v was not started: the request was not sent, or no member "+
 			"accepted it (%w)", run, err)
+	case errors.As(err, &problem) && problem.Code == ErrKeyTaken.Code:
+		problem.cause = &KeyTakenError{run}
+		return nil, err
 	case err != nil:
-		return nil, run.explainRefusal(err)
+		return nil, err
 	}
 	run.isNew = reply.Started || options.Key == ""
 	return run, nil
-}
-
-// explainRefusal completes the server's error for the start of this run.
-func (r *Run) explainRefusal(err error) error {
-	var problem *Error
-	if !errors.As(err, &problem) {
-		return err
-	}
-	switch problem.Code {
-	case ErrKeyTaken.Code:
-		problem.cause = &KeyTakenError{r}
-	case "quota_exceeded": // The job's own limits have the same code as a quota.
-		problem.isJobFull = strings.Contains(problem.Detail, `job "`+r.job.Name+`" has `)
-	}
-	return err
 }
 
 func (o RunOptions) keyOrRandom() string {
@@ -136,6 +125,7 @@ func (o RunOptions) keyOrRandom() string {
 	return o.Key
 }
 
+// checkPriority is needed because the server reads -1 as "not set".
 func checkPriority(priority int) *Error {
 	if priority < 0 || priority > 9 {
 		return newError(ErrBadRequest, "the priority %d is invalid; pass 0 (lowest) to 9 (highest)", priority)
@@ -155,13 +145,17 @@ func (o RunOptions) check() *Error {
 	case !utf8.ValidString(o.Key): // JSON would give different keys the same text.
 		return newError(ErrBadRequest, "%q is not a valid key, because it is not UTF-8", o.Key)
 	}
-	return o.checkPlacement()
+	return nil
 }
 
 func (o RunOptions) request(run *Run, parameters []byte) api.TasksStartRunParams {
 	request := api.TasksStartRunParams{Job: run.job.Name, Key: run.key, Parameters: parameters, Tenant: o.Tenant,
-		Labels: o.Labels, Costs: o.sortedCosts()}
-	if o.Patience > 0 {
+		Labels: o.Labels}
+	for label, cost := range o.Costs {
+		request.Costs = append(request.Costs, api.TasksAmount{Name: label, Amount: api.Ptr(cost)})
+	}
+	sort.Slice(request.Costs, func(i, j int) bool { return request.Costs[i].Name < request.Costs[j].Name })
+	if o.Patience != 0 {
 		request.PatienceMs = api.Ptr(millisecondsUp(o.Patience))
 	}
 	if o.Priority != nil {

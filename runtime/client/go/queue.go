@@ -17,7 +17,7 @@ const Backoff = time.Second + time.Nanosecond
 // Queue is a work queue. Change its fields before its first use. api.Queues has the other methods.
 type Queue struct {
 	Name       string
-	Component  string        // If it is empty, the client finds the component.
+	Component  string        // If it is empty, the server finds the component.
 	Visibility time.Duration // For which Consume hides a message at a time; by default 30 s.
 	RetryDelay time.Duration // Before a failed message is delivered again; by default Backoff.
 

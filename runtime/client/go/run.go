@@ -4,15 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"sort"
 	"strings"
 
 	"troupe.example/troupe/api"
 )
 
-// Up to this size, reading a run's tasks is cheaper than describe_job, which reads the job's runs.
-const smallRunTasks = 8
+const maxPageRuns = 250 // The server answers for no more in one call.
 
 // RunState is the state of a run.
 type RunState = api.TasksRunFactsState
@@ -94,23 +91,20 @@ func (r *Run) Wait(ctx context.Context) (RunState, error) {
 // returns ErrRunFailed or ErrRunCancelled, unless the named task has succeeded. See also ErrNoResult
 // and ErrIncompleteResult.
 func (r *Run) Result(ctx context.Context, task string) ([]byte, error) {
-	found, err := r.singleTask(ctx, task)
-	if err != nil {
-		return nil, err
-	}
-	return found.Result, nil
+	return resultIn(r.outcomes(ctx, task, false))
 }
 
 // JSON is like Result, but decodes the result into value, as json.Unmarshal does. It returns
 // ErrNoResult if the result cannot be decoded.
 func (r *Run) JSON(ctx context.Context, task string, value any) error {
-	found, err := r.singleTask(ctx, task)
+	outcomes, err := r.outcomes(ctx, task, false)
+	result, err := resultIn(outcomes, err)
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(found.Result, value); err != nil {
+	if err := json.Unmarshal(result, value); err != nil {
 		return newError(ErrNoResult, "the result of task %s of %v is not JSON for a %T (%w); Result returns its bytes",
-			found.name, r, value, err)
+			outcomes[0].Task, r, value, err)
 	}
 	return nil
 }
@@ -118,22 +112,44 @@ func (r *Run) JSON(ctx context.Context, task string, value any) error {
 // Results is like Result, but returns one result for each item of a fanned-out task, in order. An item
 // that was skipped or marked as succeeded has an empty result.
 func (r *Run) Results(ctx context.Context, task string) ([][]byte, error) {
-	found, err := r.finishedTask(ctx, task)
-	if err != nil {
-		return nil, err
+	return resultsIn(r.outcomes(ctx, task, true))
+}
+
+// Results waits for runs of this job, and returns their results in order, in few requests. Its task and
+// its errors are those of Run.Result, for the first run that has no result.
+func (j *Job) Results(ctx context.Context, runs []*Run, task string) ([][]byte, error) {
+	var names []string
+	for _, run := range runs {
+		if names = append(names, run.name); run.job.Name != j.Name {
+			return nil, newError(ErrBadRequest, "the job %s cannot read %v; use that job's handle", j.Name, run)
+		}
 	}
-	if !found.FannedOut {
-		return [][]byte{found.Result}, nil
-	}
-	results := make([][]byte, found.Items)
-	for i := range results {
-		item, err := r.item(ctx, fmt.Sprint(found.name, "~", i))
+	var ended []api.TasksOutcome
+	for len(ended) < len(runs) {
+		rest, query := runs[len(ended):], api.TasksReadResultsParams{Job: j.Name, Runs: names[len(ended):], Task: task}
+		if len(rest) > maxPageRuns {
+			query.Runs = query.Runs[:maxPageRuns]
+		}
+		var page api.TasksReadResultsResult
+		err := rest[0].readResults(ctx, func() (err error) { page, err = j.tasks().ReadResults(ctx, query); return err })
+		var active *Run // After the end of the page's last one, the earlier ones have mostly ended too.
+		for i, outcome := range page.Outcomes {
+			if outcome.Code == "active" {
+				active = rest[i]
+			} else if active == nil {
+				if ended = append(ended, outcome); outcome.Code != "ok" {
+					return resultsIn(ended, nil)
+				}
+			}
+		}
+		if active != nil {
+			_, err = active.awaitEnd(ctx)
+		}
 		if err != nil {
 			return nil, err
 		}
-		results[i] = item.Result
 	}
-	return results, nil
+	return resultsIn(ended, nil)
 }
 
 // Cancel cancels the run, unless it has ended. Wait returns once its tasks have stopped.
@@ -181,207 +197,31 @@ func (r *Run) describe(ctx context.Context) (api.TasksDescribeRunResult, error) 
 	return found, err
 }
 
-type namedTask struct {
-	name string
-	api.TasksDescribeTaskResult
-}
-
-func (r *Run) taskParams(name string) api.TasksDescribeTaskParams {
-	return api.TasksDescribeTaskParams{Job: r.job.Name, Run: r.Name(), Task: name}
-}
-
-// task returns ErrIncompleteResult instead of a task whose result is cut or masked.
-func (r *Run) task(ctx context.Context, name string) (namedTask, error) {
-	found := namedTask{name: name}
-	err := r.read(ctx, func() (err error) {
-		found.TasksDescribeTaskResult, err = describeWithResult(ctx, r.job.tasks(), r.taskParams(name))
-		return err
-	})
-	return found, err
-}
-
-func (r *Run) taskIgnoringResult(ctx context.Context, name string) (details api.TasksDescribeTaskResult, _ error) {
-	err := r.read(ctx, func() (err error) {
-		details, err = describeIgnoringResult(ctx, r.job.tasks(), r.taskParams(name))
-		return err
-	})
-	return details, err
-}
-
-// item reads a task of a fan-out, which can fail after the fan-out was marked as succeeded or skipped.
-func (r *Run) item(ctx context.Context, name string) (namedTask, error) {
-	found, err := r.task(ctx, name)
-	if err != nil || found.State == "succeeded" || found.State == "skipped" {
-		return found, err
-	}
-	ended, err := r.awaitEnd(ctx)
-	if err == nil {
-		ended, err = r.withTasks(ctx, ended)
-	}
-	if err != nil {
-		return found, err
-	}
-	return found, r.missingResult(ctx, ended, found)
-}
-
-func (r *Run) singleTask(ctx context.Context, name string) (namedTask, error) {
-	found, err := r.finishedTask(ctx, name)
-	if err == nil && found.FannedOut {
-		err = newError(ErrNoResult, "task %s of %v is fanned out; call Results, or name an item such as %s~0",
-			found.name, r, found.name)
-	}
-	return found, err
-}
-
-// finishedTask waits for the run's end, and returns the task or the reason why it has no result.
-func (r *Run) finishedTask(ctx context.Context, name string) (namedTask, error) {
-	found, err := r.selectTask(ctx, name)
-	if errors.Is(err, ErrNoNode) { // The run may just have been archived or deleted.
-		return r.selectTask(ctx, name)
-	}
-	return found, err
-}
-
-func (r *Run) selectTask(ctx context.Context, name string) (found namedTask, _ error) {
-	ended, err := r.awaitEnd(ctx)
-	if err != nil {
-		return found, err
-	}
-	if final := ended.final; final != nil && final.State == "succeeded" && (name == "" || name == final.name) {
-		found = *final
-		found.Result = append([]byte{}, final.Result...) // Other waits may have the same reply.
-		return found, requireWholeResult(r.taskParams(found.name), found.TasksDescribeTaskResult)
-	}
-	if state := ended.summary.State; state == RunFailed || state == RunSucceeded && name == "" {
-		if ended, err = r.withTasks(ctx, ended); err != nil {
+// outcomes waits for the run's end, or after a repair for its new end.
+func (r *Run) outcomes(ctx context.Context, task string, items bool) (found []api.TasksOutcome, _ error) {
+	query := api.TasksReadResultsParams{Job: r.job.Name, Runs: []string{r.name}, Task: task, Items: &items}
+	for {
+		ended, err := r.awaitEnd(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if final := ended.outcome; final != nil && !items && (task == "" || final.Code == "ok" && final.Task == task) {
+			return []api.TasksOutcome{*final}, nil
+		}
+		err = r.readResults(ctx, func() (err error) { found, err = readOutcomes(ctx, r.job.tasks(), query); return err })
+		if err != nil || len(found) == 0 || found[len(found)-1].Code != "active" {
 			return found, err
 		}
 	}
-	succeeded := ended.summary.State == RunSucceeded
-	switch {
-	case !succeeded && (name == "" || ended.summary.Archived):
-		return found, r.failure(ctx, ended, name)
-	case ended.summary.Evicted:
-		return found, newError(ErrNoResult, "%v has succeeded, but has moved to the history early, because the "+
-			"scheduler was short of room; read results sooner, or raise the job's quota, max_mount_bytes or "+
-			"tree.max_bytes", r)
-	case ended.summary.Archived:
-		return found, newError(ErrNoResult, "%v has succeeded, but has moved to the history, which keeps no "+
-			"results; read them sooner, or raise the option keep_runs", r)
-	case name == "":
-		if name, err = r.finalTask(ctx, ended); err != nil {
-			return found, err
-		}
-	}
-	if found, err = r.task(ctx, name); err != nil || found.State == "succeeded" {
-		return found, err
-	}
-	if found.State == "skipped" && found.Items > 0 {
-		// One skipped item makes a fan-out skipped. If it never began, its rule has skipped all items.
-		if first, err := r.taskIgnoringResult(ctx, name+"~0"); err != nil || first.Reason != "upstream_rule" {
-			return found, err
-		}
-	}
-	return found, r.missingResult(ctx, ended, found)
 }
 
-func (r *Run) missingResult(ctx context.Context, ended endedRun, task namedTask) error {
-	if ended.summary.State != RunSucceeded {
-		return r.failure(ctx, ended, task.name)
-	}
-	return newError(ErrNoResult, "task %s of %v is %s, so it has no result", task.name, r, task.State)
-}
-
-// failure explains a run that has not succeeded. Among its dead tasks, it prefers wanted.
-func (r *Run) failure(ctx context.Context, ended endedRun, wanted string) error {
-	if ended.summary.State == RunCancelled {
-		return newError(ErrRunCancelled, "%v was cancelled", r)
-	}
-	var dead api.TasksTaskFacts
-	for _, task := range ended.tasks {
-		if task.State == "dead" && task.Reason != "upstream_rule" && (dead.Task == "" || task.Task == wanted) {
-			dead = task
+// readResults is read, with the explanation of describe if the run is missing.
+func (r *Run) readResults(ctx context.Context, action func() error) error {
+	err := r.read(ctx, action)
+	if errors.Is(err, ErrNoNode) {
+		if _, missing := r.readRun(ctx); missing != nil {
+			return missing
 		}
 	}
-	if dead.Task == "" { // The list of a large run is incomplete.
-		return newError(ErrRunFailed, "%v has failed; see `troupe tasks logs %s %s`", r, r.job.Name, r.Name())
-	}
-	details, err := r.taskIgnoringResult(ctx, dead.Task)
-	if err != nil && len(dead.Attempts) > 0 { // The history has only the start of the message.
-		details.Error = dead.Attempts[len(dead.Attempts)-1].Error
-	}
-	return newError(ErrRunFailed, "task %s of %v has failed: %w", dead.Task, r,
-		&TaskFailure{dead.Task, orDefault(details.Error, failureReason(dead))})
-}
-
-// failureReason explains a dead task that has no error message.
-func failureReason(dead api.TasksTaskFacts) string {
-	if len(dead.Attempts) == 0 {
-		return dead.Reason
-	}
-	last, verb := dead.Attempts[len(dead.Attempts)-1], "ended"
-	if last.Reason == "attempts_exhausted" { // Only the loss of its worker ends an attempt in this way.
-		return "the worker " + last.Worker + " was lost during the last attempt, and max_losses allows no more; " +
-			"check whether the task crashes or blocks the worker's process"
-	}
-	if strings.HasSuffix(last.Reason, "_timeout") {
-		verb = "timed out"
-	}
-	return fmt.Sprintf("%s; the last attempt %s (%s)", dead.Reason, verb, last.Reason)
-}
-
-func (r *Run) finalTask(ctx context.Context, ended endedRun) (string, error) {
-	if len(ended.tasks) == 1 && ended.summary.Tasks == 1 {
-		return ended.tasks[0].Task, nil
-	}
-	graph, err := r.graph(ctx, ended)
-	if err != nil {
-		return "", err
-	}
-	isUpstream := map[string]bool{}
-	for _, task := range graph {
-		for _, name := range task.DependsOn {
-			isUpstream[name] = true
-		}
-	}
-	var final []string
-	for _, task := range graph {
-		if !isUpstream[task.Name] {
-			final = append(final, task.Name)
-		}
-	}
-	sort.Strings(final)
-	switch len(final) {
-	case 0:
-		return "", newError(ErrNoNode, "%v is being deleted", r)
-	case 1:
-		return final[0], nil
-	}
-	return "", newError(ErrNoResult, "%v has %d final tasks; name one, such as %s or %s",
-		r, len(final), final[0], final[1])
-}
-
-// graph returns the names and dependencies of the run's tasks, without the items of fan-outs.
-func (r *Run) graph(ctx context.Context, ended endedRun) (graph []api.TasksTask, _ error) {
-	if ended.summary.Tasks > smallRunTasks {
-		err := r.read(ctx, func() error {
-			job, err := r.job.tasks().DescribeJob(ctx,
-				api.TasksDescribeJobParams{Job: r.job.Name, Revision: &ended.summary.Revision})
-			if job.Definition != nil {
-				graph = job.Definition.Tasks
-			}
-			return err
-		})
-		return graph, err
-	}
-	for _, task := range ended.tasks {
-		if !strings.Contains(task.Task, "~") {
-			details, err := r.taskIgnoringResult(ctx, task.Task)
-			if err != nil {
-				return nil, err
-			}
-			graph = append(graph, api.TasksTask{Name: task.Task, DependsOn: details.DependsOn})
-		}
-	}
-	return graph, nil
+	return err
 }

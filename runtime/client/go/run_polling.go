@@ -3,7 +3,6 @@ package troupe
 // This file checks the awaited runs in rounds, after the server has refused await_runs, as at a limit.
 
 import (
-	"strings"
 	"time"
 
 	"troupe.example/troupe/api"
@@ -101,14 +100,13 @@ func (m *runMonitor) checkAll(waits []*runWait) (total time.Duration, _ error) {
 // listActive adds a job's active runs to active, and returns the cost.
 func (m *runMonitor) listActive(job Job, active map[string]bool) (time.Duration, error) {
 	request := api.TasksListRunsParams{Job: job.Name, State: api.TasksListRunsParamsStateActive,
-		Limit: api.Ptr[int64](1000)}
+		Limit: api.Ptr[int64](1000), SkipHistory: api.Ptr(true)}
 	for cost := pageCost; ; cost += pageCost {
 		page, err := job.tasks().ListRuns(m.client.ctx, request)
 		for _, run := range page.Runs {
 			active[run.Run] = true
 		}
-		// From "/h/" on, the pages are the history.
-		if err != nil || page.Next == "" || strings.Contains(page.Next, "/h/") {
+		if err != nil || page.Next == "" {
 			return cost, err
 		}
 		request.After = page.Next
@@ -122,7 +120,7 @@ func (m *runMonitor) check(wait *runWait) (time.Duration, error) {
 		return 0, err
 	}
 	if err != nil || found.Summary.State != api.TasksRunFactsStateActive {
-		m.runs.finish(wait, endedRun{summary: found.Summary, tasks: found.Tasks, hasTasks: true}, err)
+		m.runs.finish(wait, endedRun{summary: found.Summary}, err)
 		return 0, nil
 	}
 	wait.checked = true

@@ -29,16 +29,6 @@ func (r *Run) awaitEnd(ctx context.Context) (endedRun, error) {
 	}
 }
 
-// withTasks adds the list of tasks to an ended run. It waits again if a repair has come first.
-func (r *Run) withTasks(ctx context.Context, ended endedRun) (_ endedRun, err error) {
-	for err == nil && !ended.hasTasks {
-		if ended, err = r.readRun(ctx); err == nil && ended.summary.State == RunActive {
-			ended, err = r.awaitEnd(ctx)
-		}
-	}
-	return ended, err
-}
-
 func (r *Run) awaitOnce(ctx context.Context) (endedRun, error) {
 	monitor := r.job.client.monitor(r.job.Component)
 	_, waitingTask := ownTask(ctx)
@@ -122,11 +112,11 @@ func (r *Run) read(ctx context.Context, action func() error) error {
 	return err
 }
 
-// readRun returns the run with its summary and its tasks. The run may be active.
+// readRun returns the run with its summary. The run may be active.
 func (r *Run) readRun(ctx context.Context) (run endedRun, _ error) {
 	err := r.read(ctx, func() error {
 		found, err := r.describe(ctx)
-		run = endedRun{summary: found.Summary, tasks: found.Tasks, hasTasks: true}
+		run = endedRun{summary: found.Summary}
 		return err
 	})
 	return run, err

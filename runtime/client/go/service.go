@@ -15,7 +15,7 @@ type Instance = api.ServicesRegisterParams
 // Service is a service of the discovery recipe. api.Services lists, picks and drains instances.
 type Service struct {
 	Name      string
-	Component string // If it is empty, the client finds the component.
+	Component string // If it is empty, the server finds the component.
 
 	client *Client
 }

@@ -115,7 +115,7 @@ func (s *Session) Err() error {
 
 // Invoke sends a call of the package api in this session, and fails once the session is lost.
 func (s *Session) Invoke(ctx context.Context, call api.Call) ([]byte, error) {
-	return s.client.invoke(ctx, call, func(r request) (*response, error) {
+	return invoke(ctx, call, func(r request) (*response, error) {
 		if idle, ok := ctx.Value(idleKey{}).(context.Context); ok && r.Wait > 0 && s.mayIdle() {
 			r = r.withWait(idleWait)
 			r.idle = idle

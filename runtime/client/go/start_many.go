@@ -43,8 +43,8 @@ func (e *StartManyError) Error() string { return fmt.Sprintf("%v (%s)", e.cause,
 func (e *StartManyError) Unwrap() error { return e.cause }
 
 // StartMany starts a run for each input as StartWith does, but in few calls. It keeps their order.
-// An invalid input starts no run. With an error, which is a *StartManyError, StartMany also returns
-// the runs that have started.
+// It first checks all keys, tenants and parameters. With an error, which is a *StartManyError, StartMany
+// also returns the runs that have started.
 func (j *Job) StartMany(ctx context.Context, inputs []RunInput) ([]*Run, error) {
 	bulk := bulkStart{job: j, inputs: inputs, callRuns: maxCallRuns}
 	// On a thin link, a call must still arrive within one member's share of the timeout.
@@ -106,14 +106,11 @@ func (r RunInput) check() *Error {
 // endOfCall returns the index of the first run that the next bulk call does not carry, and that
 // call's size.
 func (b *bulkStart) endOfCall() (end, size int) {
-	const fieldBytes, escapedBytes = 160, 6   // At most, for a run and for a byte of text.
-	const placementBytes, labelBytes = 60, 92 // At most, for a placement and for a label or a cost.
+	const fieldBytes, labelBytes, escapedBytes = 220, 92, 6 // At most, for a run, a label or cost, and a byte of text.
 	for end = b.started; end < len(b.requests) && end-b.started < b.callRuns; end++ {
 		request := b.requests[end]
-		bytes := fieldBytes + escapedBytes*(len(request.Key)+len(request.Tenant)) + len(request.Parameters)*4/3
-		if b.inputs[end].Options.hasPlacement() {
-			bytes += placementBytes + labelBytes*(len(request.Labels)+len(request.Costs))
-		}
+		bytes := fieldBytes + escapedBytes*(len(request.Key)+len(request.Tenant)) + len(request.Parameters)*4/3 +
+			labelBytes*(len(request.Labels)+len(request.Costs))
 		if end > b.started && size+bytes > b.callBytes.count {
 			break
 		}

@@ -77,12 +77,41 @@ func (t *Task) Progress(value []byte) {
 	t.unsentProgress.Store(api.Ptr(append([]byte{}, value...)))
 }
 
-// Describe reads a task of the same run, such as an upstream one for its Result. It returns
-// ErrIncompleteResult if that result is cut or masked. A FannedOut task has no Result; describe each
-// of its Items as TASK~0, TASK~1 and so on.
+// ResultOf reads the result of an upstream task. It returns ErrIncompleteResult if that is cut or
+// masked, and ErrNoResult for a fanned-out task, which needs ResultsOf.
+func (t *Task) ResultOf(ctx context.Context, task string) ([]byte, error) {
+	return resultIn(t.upstream(ctx, task, false))
+}
+
+// ResultsOf reads one result for each item of an upstream task, or its only one if it has no fan-out.
+// An item that has not succeeded has an empty result.
+func (t *Task) ResultsOf(ctx context.Context, task string) ([][]byte, error) {
+	return resultsIn(t.upstream(ctx, task, true))
+}
+
+func (t *Task) upstream(ctx context.Context, task string, items bool) ([]api.TasksOutcome, error) {
+	return readOutcomes(ctx, t.worker.calls(t.worker), api.TasksReadResultsParams{
+		Job: t.Job, Runs: []string{t.Run}, Task: task, Items: &items, Upstream: api.Ptr(true)})
+}
+
+// Describe reads a task of the same run. Unless that is FannedOut, its Result is that of ResultOf.
 func (t *Task) Describe(ctx context.Context, task string) (api.TasksDescribeTaskResult, error) {
-	return describeWithResult(ctx, t.worker.calls(t.worker),
-		api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: task})
+	details, err := t.describe(ctx, task)
+	if err == nil && !details.FannedOut {
+		details.Result, err = t.ResultOf(ctx, task)
+	}
+	return details, err
+}
+
+// describe also succeeds if the task's result is incomplete.
+func (t *Task) describe(ctx context.Context, task string) (api.TasksDescribeTaskResult, error) {
+	tasks, params := t.worker.calls(t.worker), api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: task}
+	details, err := tasks.DescribeTask(ctx, params)
+	if errors.Is(err, ErrIncompleteResult) { // Only a server that has this error knows the field.
+		params.WithoutResult = api.Ptr(true)
+		return tasks.DescribeTask(ctx, params)
+	}
+	return details, err
 }
 
 // Write never waits for the network. Output that the log cannot hold replaces older output.
@@ -125,8 +154,7 @@ func (t *Task) prepare() (err error) {
 // details needs no call if a poll or a report has returned them with the task.
 func (t *Task) details(ctx context.Context, given *api.TasksTaskDetails) (api.TasksDescribeTaskResult, error) {
 	if given == nil {
-		return describeIgnoringResult(ctx, t.worker.calls(t.worker),
-			api.TasksDescribeTaskParams{Job: t.Job, Run: t.Run, Task: t.Task})
+		return t.describe(ctx, t.Task)
 	}
 	return api.TasksDescribeTaskResult(*given), nil
 }

@@ -1,11 +1,9 @@
 package troupe
 
-// This file reads the replies of describe_task, for the handles of runs and for a worker's tasks.
+// This file reads the outcomes of tasks, for the handles of runs and for a worker's tasks.
 
 import (
 	"context"
-	"errors"
-	"regexp"
 
 	"troupe.example/troupe/api"
 )
@@ -14,44 +12,49 @@ import (
 // limit, or has masked a secret in it.
 var ErrIncompleteResult = &Error{Code: "incomplete_result"}
 
-// cutLine ends a result that `troupe worker` has cut.
-var cutLine = regexp.MustCompile(`\n\[troupe: this result is cut: ([^\n]+)\]\n\z`)
-
-// requireWholeResult makes the check that a server makes only from feature level 9.
-func requireWholeResult(task api.TasksDescribeTaskParams, details api.TasksDescribeTaskResult) error {
-	var reason string
-	if line := cutLine.FindSubmatch(details.Result); line != nil {
-		reason = string(line[1]) + "; store large data elsewhere, and return its location"
-	} else if details.ResultMasked {
-		reason = "its worker has masked a secret in it; leave the value out, or move it from `secrets` to " +
-			"`env` if it is not secret"
-	} else {
-		return nil
+// readOutcomes returns the outcomes of all pages, up to and with the first that has no result.
+func readOutcomes(ctx context.Context, tasks api.Tasks, query api.TasksReadResultsParams) (all []api.TasksOutcome, _ error) {
+	for {
+		query.Offset = api.Ptr(int64(len(all)))
+		page, err := tasks.ReadResults(ctx, query)
+		if err != nil {
+			return nil, err
+		}
+		for _, outcome := range page.Outcomes {
+			if all = append(all, outcome); outcome.Code != "ok" {
+				return all, nil
+			}
+		}
+		if int64(len(all)) >= page.Total {
+			return all, nil
+		}
 	}
-	return newError(ErrIncompleteResult, "the result of task %s of run %s of job %s is incomplete: %s",
-		task.Task, task.Run, task.Job, reason)
 }
 
-// describeWithResult returns a task whose result is whole, or an error.
-func describeWithResult(ctx context.Context, tasks api.Tasks,
-	task api.TasksDescribeTaskParams) (api.TasksDescribeTaskResult, error) {
-	details, err := tasks.DescribeTask(ctx, task)
-	if err == nil {
-		err = requireWholeResult(task, details)
-	}
+// resultsIn returns the results, or the reason why an outcome has none.
+func resultsIn(outcomes []api.TasksOutcome, err error) ([][]byte, error) {
 	if err != nil {
-		return api.TasksDescribeTaskResult{}, err
+		return nil, err
 	}
-	return details, nil
+	results := make([][]byte, len(outcomes))
+	for i, outcome := range outcomes {
+		if outcome.Code != "ok" {
+			failure := &Error{Code: string(outcome.Code), Detail: outcome.Message}
+			if outcome.Code == "run_failed" && outcome.Task != "" {
+				failure.cause = &TaskFailure{outcome.Task, outcome.Error}
+			}
+			return nil, failure
+		}
+		results[i] = append([]byte{}, outcome.Result...) // Other waits may have the same reply.
+	}
+	return results, nil
 }
 
-// describeIgnoringResult also succeeds if the task's result is incomplete.
-func describeIgnoringResult(ctx context.Context, tasks api.Tasks,
-	task api.TasksDescribeTaskParams) (api.TasksDescribeTaskResult, error) {
-	details, err := tasks.DescribeTask(ctx, task)
-	if errors.Is(err, ErrIncompleteResult) { // Only a server that has this error knows the field.
-		task.WithoutResult = api.Ptr(true)
-		return tasks.DescribeTask(ctx, task)
+// resultIn is resultsIn for a query that has exactly one outcome.
+func resultIn(outcomes []api.TasksOutcome, err error) ([]byte, error) {
+	results, err := resultsIn(outcomes, err)
+	if err != nil {
+		return nil, err
 	}
-	return details, err
+	return results[0], nil
 }

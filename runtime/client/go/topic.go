@@ -11,7 +11,7 @@ import (
 // Topic is an ordered log with consumer groups. api.Topics has the other methods.
 type Topic struct {
 	Name      string
-	Component string // If it is empty, the client finds the component.
+	Component string // If it is empty, the server finds the component.
 
 	client *Client
 }

@@ -31,6 +31,7 @@ const (
 type request struct {
 	api.Call
 	session    string        // The session's token, if any.
+	task       string        // The calling task, if any.
 	seenSince  uint64        // The mark of seenZxids at which the session was opened.
 	limit      time.Duration // For all attempts, beside the wait. 0 stands for the client's timeout.
 	idempotent bool          // It may be repeated without a key, and its outcome does not matter.
@@ -231,6 +232,7 @@ func (t *transport) exchange(ctx context.Context, pool *http.Transport, member r
 	}
 	authorization, sent := *t.login.header.Load(), time.Now()
 	for name, value := range map[string]string{"Authorization": authorization, "Troupe-Session": r.session,
+		"Troupe-Task": r.task, "Troupe-Recipe-Type": r.RecipeType,
 		"User-Agent": t.userAgent, "Content-Type": "application/json"} {
 		if value != "" {
 			out.Header.Set(name, value)

@@ -17,12 +17,15 @@ import (
 // While all slots are taken, a poll can only bring a cancellation, so a short task needs no poll.
 const fullPause = 50 * time.Millisecond
 
+// A report's reply can bring a task after a poll has named its removal. Only a whole poll finds that.
+const wholePollInterval = 10 * time.Second
+
 // WorkerOptions select the tasks of a worker.
 type WorkerOptions struct {
 	Labels    []string
 	Jobs      []string // The handler's jobs; required. A name may end in *, and "*" takes all.
 	Slots     int      // The number of tasks that run at once; by default 1.
-	Component string   // If it is empty, the client finds the scheduler.
+	Component string   // If it is empty, the server finds the scheduler.
 
 	// SecretsDir has one file for each secret. Without it, the worker takes no task with secrets.
 	SecretsDir string
@@ -140,6 +143,9 @@ type worker struct {
 	sentLoad     int64 // Negative if the last registration has failed.
 	offer        offer // Of the last registration, even if that has failed.
 
+	cursor      string // If it is set, the next poll asks only for the changes.
+	wholePollAt time.Time
+
 	blockedSession *Session // The last one that the log has named.
 }
 
@@ -204,14 +210,19 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 		}
 	}
 	w.giveBackSurplus()
-	poll := api.TasksPollParams{Worker: w.name}
+	poll := api.TasksPollParams{Worker: w.name, Cursor: w.cursor}
+	if w.cursor = ""; poll.Cursor == "" || time.Since(w.wholePollAt) >= wholePollInterval {
+		poll.Cursor, w.wholePollAt = "", time.Now()
+	}
 	if isDraining == w.isInboxFinal {
 		poll.WaitMs = pollMs
 	}
 	known := map[attemptKey]bool{}
 	w.inboxMutex.Lock()
 	for key := range w.inbox {
-		known[key], poll.Known = true, append(poll.Known, key.name)
+		if known[key] = true; poll.Cursor == "" {
+			poll.Known = append(poll.Known, key.name)
+		}
 	}
 	isIdle := len(known)+len(w.withdrawn) == 0 && w.offer.slots == w.options.Slots
 	w.inboxMutex.Unlock()
@@ -222,7 +233,11 @@ func (w *worker) poll(ctx context.Context, isDraining bool) error {
 	if err != nil {
 		return err
 	}
+	isCurrent := poll.Cursor == "" || w.narrowToChanges(known, result)
 	isComplete, isFull := w.polled(known, result.Assignments, isDraining)
+	if isCurrent && isComplete {
+		w.cursor = result.Cursor
+	}
 	if w.isInboxFinal = isComplete && isDraining; isFull && !isDraining {
 		select {
 		case <-w.hasRoom:
@@ -239,6 +254,30 @@ func (w *worker) warnIfBlocked() {
 			"for at least %v, so its tasks may run again; give the process more processor time or memory, "+
 			"or raise SessionTimeout", w.name, s.blocked)
 	}
+}
+
+// narrowToChanges keeps only the known attempts that a reply with changes is about. It returns false if
+// the reply removes a task that has arrived since the poll, because that may be a newer attempt.
+func (w *worker) narrowToChanges(known map[attemptKey]bool, changes api.TasksPollResult) bool {
+	isRemoved, isListed := map[string]bool{}, map[string]bool{}
+	for _, name := range changes.Removed {
+		isRemoved[name] = true
+	}
+	for _, assignment := range changes.Assignments {
+		isListed[assignment.Name] = true
+	}
+	w.inboxMutex.Lock()
+	defer w.inboxMutex.Unlock()
+	isCurrent := true
+	for key := range w.inbox {
+		isCurrent = isCurrent && (known[key] || !isRemoved[key.name])
+	}
+	for key := range known {
+		if !isRemoved[key.name] && !isListed[key.name] {
+			delete(known, key)
+		}
+	}
+	return isCurrent
 }
 
 // polled withdraws an attempt that the poll omits only if it was known before the poll. The result is
@@ -314,6 +353,7 @@ func (w *worker) withdraw(key attemptKey) {
 
 func (w *worker) register(ctx context.Context, tasks api.Tasks, isDraining bool) error {
 	options, features := w.options, "env"
+	w.cursor = ""
 	if w.session.Load() == nil {
 		if err := w.claimName(ctx, tasks); err != nil {
 			return err

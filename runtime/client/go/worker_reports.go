@@ -1,7 +1,6 @@
 package troupe
 
 import (
-	"context"
 	"runtime"
 	"sync"
 
@@ -31,7 +30,7 @@ type reportQueue struct {
 func (t *Task) report(report api.TasksReport) error {
 	w, pending := t.worker, pendingReport{t, report, make(chan error, 1)}
 	if len(report.Output) > maxSharedOutputBytes || len(report.Items) > 0 {
-		return w.sendReports(w.ctx, w, []pendingReport{pending})
+		return w.sendReports(w, []pendingReport{pending})
 	}
 	w.reports.mutex.Lock()
 	if w.reports.pending = append(w.reports.pending, pending); !w.reports.isCalling {
@@ -42,16 +41,20 @@ func (t *Task) report(report api.TasksReport) error {
 	return <-pending.done
 }
 
-// sendPending repeats the reports of a refused call one by one, so that each gets its own error.
 func (w *worker) sendPending() {
 	for batch := w.reports.take(); len(batch) > 0; batch = w.reports.take() {
-		err := w.sendReports(w.ctx, w, batch)
-		for i, pending := range batch {
-			if err != nil && len(batch) > 1 {
-				pending.done <- w.sendReports(w.ctx, w, batch[i:i+1])
-			} else {
-				pending.done <- err
-			}
+		w.sendShared(w, batch, func(sent pendingReport, err error) { sent.done <- err })
+	}
+}
+
+// sendShared repeats the reports of a refused call one by one, so that each gets its own error.
+func (w *worker) sendShared(caller api.Caller, batch []pendingReport, answered func(pendingReport, error)) {
+	err := w.sendReports(caller, batch)
+	for i, pending := range batch {
+		if err != nil && len(batch) > 1 && !isInterruption(err) {
+			answered(pending, w.sendReports(caller, batch[i:i+1]))
+		} else {
+			answered(pending, err)
 		}
 	}
 }
@@ -75,7 +78,7 @@ func splitReports(all []pendingReport) (first, rest []pendingReport) {
 }
 
 // sendReports makes one call. It cancels attempts and starts the next ones, as the reply says.
-func (w *worker) sendReports(ctx context.Context, caller api.Caller, batch []pendingReport) error {
+func (w *worker) sendReports(caller api.Caller, batch []pendingReport) error {
 	params, outcomes := api.TasksReportParams{Worker: w.name}, int64(0)
 	for _, pending := range batch {
 		t, report := pending.task, pending.report
@@ -88,7 +91,7 @@ func (w *worker) sendReports(ctx context.Context, caller api.Caller, batch []pen
 	if outcomes > 0 && w.startsAtOnce() {
 		params.StartNext = &outcomes
 	}
-	result, err := w.calls(caller).Report(ctx, params)
+	result, err := w.calls(caller).Report(w.ctx, params)
 	if err != nil {
 		return err
 	}

@@ -52,8 +52,7 @@ func (w *worker) supervise(t *Task, handler *handlerContext, grace time.Duration
 	}
 }
 
-// tick returns false if no handler runs. The first heartbeat in a new session reclaims a task, and
-// retracts the end of its grace unless the handler has noticed it.
+// tick returns false if no handler runs. The first heartbeat in a new session reclaims a task.
 func (w *worker) tick() bool {
 	timer, session, now := &w.timer, w.session.Load(), time.Now()
 	isLost := session.Err() != nil
@@ -79,23 +78,30 @@ func (w *worker) tick() bool {
 	goesOn := len(timer.running) > 0
 	timer.isTicking = goesOn
 	timer.mutex.Unlock()
+	hasFailed := false
 	for batch, rest := splitReports(due); len(batch) > 0; batch, rest = splitReports(rest) {
-		if w.sendReports(w.ctx, workerSession{session}, batch) != nil {
-			return sleep(w.ctx, checkInterval) // The next tick repeats the heartbeats.
-		}
-		timer.mutex.Lock()
-		for _, sent := range batch {
-			t := sent.task
-			t.unsentProgress.CompareAndSwap(progress[t], nil)
-			t.progress.reportedIn.Store(session)
-			if state := timer.running[t]; state != nil {
-				state.reported, state.lost = now, time.Time{}
-				state.isGraceOver = state.isGraceOver && state.handler.setPending(false)
+		w.sendShared(workerSession{session}, batch, func(sent pendingReport, err error) {
+			if hasFailed = hasFailed || err != nil; err == nil {
+				sent.task.unsentProgress.CompareAndSwap(progress[sent.task], nil)
+				sent.task.progress.reportedIn.Store(session)
+				timer.confirm(sent.task, now)
 			}
-		}
-		timer.mutex.Unlock()
+		})
+	}
+	if hasFailed { // The next tick repeats those heartbeats.
+		sleep(w.ctx, checkInterval)
 	}
 	return goesOn
+}
+
+// confirm notes an answered heartbeat. It retracts the end of the grace, unless the handler has noticed it.
+func (timer *workerTimer) confirm(t *Task, sent time.Time) {
+	timer.mutex.Lock()
+	defer timer.mutex.Unlock()
+	if state := timer.running[t]; state != nil {
+		state.reported, state.lost = sent, time.Time{}
+		state.isGraceOver = state.isGraceOver && state.handler.setPending(false)
+	}
 }
 
 func (s *supervision) needsHeartbeat(t *Task, session *Session) bool {

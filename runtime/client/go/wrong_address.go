@@ -10,7 +10,6 @@ import (
 )
 
 const (
-	wrongAddress    = "wrong address: " // The error begins so.
 	portProbe       = "srvr / \r\n\r\n" // A four-letter word for ZooKeeper, and invalid in the other protocols.
 	probeReplyBytes = 128
 	probeTimeout    = time.Second
@@ -40,8 +39,9 @@ func checkPorts(ctx context.Context, servers []string) (failure error) {
 			advice += localEnsemble
 		}
 		if failure == nil {
-			failure = newError(ErrUnavailable, wrongAddress+"%s is a %s port; use the gateway.http port, "+
+			wrong := newError(ErrUnavailable, "wrong address: %s is a %s port; use the gateway.http port, "+
 				"by default http://%s", server, kind, advice)
+			wrong.isWrongAddress, failure = true, wrong
 		}
 	}
 	return failure

@@ -23,7 +23,7 @@ type Call struct {
 	NeedsSession bool          // The route fails without a session.
 	Keyed        bool          // The route takes an Idempotency-Key, which makes a retry safe.
 	Wait         time.Duration // How long the server may wait before it answers.
-	RecipeType   string        // If set, the client finds the component; Target has the default.
+	RecipeType   string        // If set, the server finds the component; Target has the default.
 }
 
 // A Caller sends a call to an ensemble, and returns the body of the successful response.

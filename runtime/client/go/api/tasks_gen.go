@@ -188,6 +188,12 @@ func (c Tasks) ReadLog(ctx context.Context, p TasksReadLogParams) (TasksReadLogR
 	return Send[TasksReadLogResult](ctx, c.Caller, c.route("read_log", false), p)
 }
 
+// ReadResults: Returns the outcome of `task`, or else of the only final task, for each of up to
+// 1,000 runs. It does not wait.
+func (c Tasks) ReadResults(ctx context.Context, p TasksReadResultsParams) (TasksReadResultsResult, error) {
+	return Send[TasksReadResultsResult](ctx, c.Caller, c.route("read_results", false), p)
+}
+
 // Register: Makes this session the named worker until the session ends. Call it again to change the
 // settings. `record` is the text form of the settings; give one of the two. `takeover_key` is a
 // random secret of the worker's process. With the same key, a new session takes the name from a
@@ -306,11 +312,24 @@ type TasksEndedRun struct {
 	// Its state and result. If this is absent, call `describe_task`.
 	Details *TasksTaskDetails `json:"details"`
 	Job     string            `json:"job"`
+	// That of the only final task. If it is absent, call `read_results`.
+	Outcome *TasksOutcome `json:"outcome"`
 	// The name as the caller has given it.
 	Run string `json:"run"`
 	// Absent if the run is missing or unreadable; `describe_run` says why.
 	Summary *TasksRunFacts `json:"summary"`
 	// The only final task of a successful run, if `details` is set.
+	Task string `json:"task"`
+}
+
+type TasksOutcome struct {
+	Code TasksOutcomeCode `json:"code"`
+	// With `run_failed`, the error of the task's last attempt.
+	Error string `json:"error"`
+	// For people. It explains every code but `ok`.
+	Message string `json:"message"`
+	Result  []byte `json:"result"`
+	// The task that has the result or the error, if there is one.
 	Task string `json:"task"`
 }
 
@@ -965,7 +984,8 @@ type TasksWorkerFacts struct {
 }
 
 type TasksPollParams struct {
-	Known []string `json:"known,omitempty"`
+	Cursor string   `json:"cursor,omitempty"`
+	Known  []string `json:"known,omitempty"`
 	// How long the call may wait, in milliseconds. Default: 0.
 	WaitMs int64  `json:"wait_ms,omitempty"`
 	Worker string `json:"worker"`
@@ -973,6 +993,8 @@ type TasksPollParams struct {
 
 type TasksPollResult struct {
 	Assignments []TasksAssignment `json:"assignments"`
+	Cursor      string            `json:"cursor"`
+	Removed     []string          `json:"removed"`
 }
 
 type TasksAssignment struct {
@@ -1029,6 +1051,20 @@ type TasksReadLogResult struct {
 	Offset uint64 `json:"offset"`
 	// At most 64 KiB. Escape its control characters before showing it.
 	Text string `json:"text"`
+}
+
+type TasksReadResultsParams struct {
+	Items    *bool    `json:"items,omitempty"`
+	Job      string   `json:"job"`
+	Offset   *int64   `json:"offset,omitempty"`
+	Runs     []string `json:"runs"`
+	Task     string   `json:"task,omitempty"`
+	Upstream *bool    `json:"upstream,omitempty"`
+}
+
+type TasksReadResultsResult struct {
+	Outcomes []TasksOutcome `json:"outcomes"`
+	Total    int64          `json:"total"`
 }
 
 type TasksRegisterParams struct {
@@ -1294,6 +1330,17 @@ const (
 	TasksListRunsParamsStateSucceeded TasksListRunsParamsState = "succeeded"
 	TasksListRunsParamsStateFailed    TasksListRunsParamsState = "failed"
 	TasksListRunsParamsStateCancelled TasksListRunsParamsState = "cancelled"
+)
+
+type TasksOutcomeCode string
+
+const (
+	TasksOutcomeCodeOk               TasksOutcomeCode = "ok"
+	TasksOutcomeCodeActive           TasksOutcomeCode = "active"
+	TasksOutcomeCodeRunFailed        TasksOutcomeCode = "run_failed"
+	TasksOutcomeCodeRunCancelled     TasksOutcomeCode = "run_cancelled"
+	TasksOutcomeCodeNoResult         TasksOutcomeCode = "no_result"
+	TasksOutcomeCodeIncompleteResult TasksOutcomeCode = "incomplete_result"
 )
 
 type TasksReportState string

@@ -24,6 +24,7 @@ type jobFields struct {
 	DelayMs    time.Duration `json:"delay_ms"`
 	StartAtMs  int64         `json:"start_at_ms"`
 	Runs       []runFields
+	Keys       []string
 
 	Labels      []string
 	Costs       map[string]int64
@@ -90,14 +91,23 @@ func (c *command) useJob(ctx context.Context, job *troupe.Job) (any, error) {
 		err := job.Run(c.Key).JSON(ctx, "", &value)
 		return value, err
 	case "results":
-		results, err := job.Run(c.Key).Results(ctx, c.Task)
-		texts := []string{}
-		for _, result := range results {
-			texts = append(texts, string(result))
+		return asTexts(job.Run(c.Key).Results(ctx, c.Task))
+	case "results_many":
+		var runs []*troupe.Run
+		for _, key := range c.Keys {
+			runs = append(runs, job.Run(key))
 		}
-		return texts, err
+		return asTexts(job.Results(ctx, runs, c.Task))
 	}
 	return nil, job.Run(c.Key).Cancel(ctx)
+}
+
+func asTexts(results [][]byte, err error) ([]string, error) {
+	texts := []string{}
+	for _, result := range results {
+		texts = append(texts, string(result))
+	}
+	return texts, err
 }
 
 func (c *command) runOptions(key, tenant string, costs map[string]int64) troupe.RunOptions {
@@ -183,6 +193,10 @@ func (c *command) handleTask(ctx context.Context, task *troupe.Task) ([]byte, er
 	if words := strings.Fields(data); len(words) == 2 && words[0] == "read" {
 		upstream, err := task.Describe(ctx, words[1])
 		return upstream.Result, err
+	}
+	if words := strings.Fields(data); len(words) == 2 && words[0] == "collect" {
+		results, err := task.ResultsOf(ctx, words[1])
+		return []byte(fmt.Sprint(len(results))), err
 	}
 	var input any
 	if c.JSON {

@@ -123,7 +123,7 @@ func (c *command) run(ctx context.Context) (any, error) {
 		}
 		return string(value), err
 	case "define", "start", "is_new", "start_many", "name", "status", "wait", "result", "results",
-		"json", "cancel", "delete", "set_priority":
+		"results_many", "json", "cancel", "delete", "set_priority":
 		return c.useJob(ctx, client.Job(c.Job))
 	case "drain_worker":
 		_, err := api.Tasks{Caller: client}.DrainWorker(ctx, api.TasksDrainWorkerParams{Worker: c.Worker})

@@ -134,6 +134,9 @@ public final class Driver {
       case "start_many" -> {
         return new Submitting(client, command).startMany();
       }
+      case "results_many" -> {
+        return new Submitting(client, command).results();
+      }
       case "status" -> {
         var status = client.job(text("job")).run(text("key")).status();
         return Map.of("state", status.state().name().toLowerCase(Locale.ROOT),
@@ -344,6 +347,9 @@ public final class Driver {
           started.text().isEmpty() ? new String(started.parameters(), UTF_8) : started.text();
       if (data.startsWith("await ")) return awaitInHandler(data);
       if (data.startsWith("read ")) return started.resultOf(data.split(" ")[1]);
+      if (data.startsWith("collect ")) {
+        return Integer.toString(started.resultsOf(data.split(" ")[1]).size()).getBytes(UTF_8);
+      }
       if (data.startsWith("deaf") && assignment.attempt() == 1) {
         sockets.put(data, new ServerSocket(0, 1, InetAddress.getLoopbackAddress()));
       }

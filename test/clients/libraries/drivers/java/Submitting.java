@@ -1,3 +1,5 @@
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import java.time.Duration;
 import java.time.Instant;
@@ -42,6 +44,14 @@ record Submitting(Client client, JsonNode command) {
     }
     return job().startMany(inputs).stream()
         .map(run -> List.<Object>of(run.key(), run.isNew())).toList();
+  }
+
+  List<String> results() throws InterruptedException {
+    var runs = new ArrayList<RunHandle>();
+    command.get("keys").forEach(key -> runs.add(job().run(key.asText())));
+    Duration timeout = command.has("timeout_ms") ? duration("timeout_ms") : null;
+    return job().results(runs, command.path("task").textValue(), timeout).stream()
+        .map(result -> new String(result, UTF_8)).toList();
   }
 
   void setPriority() {

@@ -32,11 +32,11 @@ final class AwaitedRuns {
 
   /**
    * What is known of a run's end. {@code summary} is null if the run is missing or unreadable.
-   * {@code tasks} and {@code finalTask} are null unless the reply has brought them.
+   * {@code outcome} is that of the only final task, or null if the reply has not brought it.
    */
-  record EndedRun(Tasks.RunFacts summary, List<Tasks.TaskFacts> tasks, NamedTask finalTask) {
+  record EndedRun(Tasks.RunFacts summary, Tasks.Outcome outcome) {
     EndedRun(Tasks.DescribeRunResult described) {
-      this(described.summary(), described.tasks(), null);
+      this(described.summary(), null);
     }
   }
 
@@ -137,8 +137,7 @@ final class AwaitedRuns {
   synchronized void replied(Request request, List<Tasks.EndedRun> runs) {
     for (Tasks.EndedRun run : runs) {
       var id = new RunId(run.job(), run.run());
-      var ended = new EndedRun(run.summary(), null, run.details() == null ? null
-          : new NamedTask(run.task(), TaskResults.asDescribed(run.details())));
+      var ended = new EndedRun(run.summary(), run.outcome());
       for (Wait wait : List.copyOf(wanted.getOrDefault(id, Set.of()))) {
         if (wait.began < request.serial() || (!wait.isRepeated && run.summary() != null)) {
           finish(wait, ended, null);

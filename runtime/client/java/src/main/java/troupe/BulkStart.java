@@ -19,7 +19,8 @@ final class BulkStart {
   private static final int MAX_PARAMETERS_BYTES = 64 << 10;
   // This limits a call's JSON, so the call also passes a proxy that accepts up to 1 MiB.
   private static final int MAX_CALL_BYTES = 1_000_000;
-  private static final int MAX_FIELD_BYTES = 160; // The names and numbers of one run.
+  private static final int MAX_FIELD_BYTES = 220; // The names and numbers of one run.
+  private static final int MAX_LABEL_BYTES = 92; // One label or cost.
   private static final int MAX_ESCAPED_BYTES = 6; // One byte of text.
 
   private final JobHandle job;
@@ -78,7 +79,7 @@ final class BulkStart {
     var request = options.toInputs(isEmpty).key(run.key()).parameters(input.parameters);
     entries.add(new Entry(input, run, request,
         MAX_FIELD_BYTES + MAX_ESCAPED_BYTES * (keyBytes + tenantBytes) + size * 4 / 3
-            + options.placement.maxJsonBytes()));
+            + MAX_LABEL_BYTES * (options.labels.size() + options.costs.size())));
   }
 
   private TroupeException invalid(String reason) {

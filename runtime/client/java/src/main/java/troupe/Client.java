@@ -43,7 +43,7 @@ public final class Client implements Caller, AutoCloseable {
     sessions = new Sessions(transport, options.sessionTimeout);
     shared = sessions.new Renewed();
     Session first = new Outage("the client").retry(shared::get, error -> {
-      if (error.getMessage().contains(WrongAddress.PREFIX)) throw error;
+      if (error.isWrongAddress) throw error;
       if (options.waitsForServer) return;
       if (error.getClass() != TroupeException.Unavailable.class) throw error;
       var advised = new TroupeException.Unavailable(error.getMessage().replaceFirst("^\\w+: ", "")
@@ -230,7 +230,7 @@ public final class Client implements Caller, AutoCloseable {
 
   private Lock acquire(String name, Locks.WantedLockKind kind, Lock.Permits permits, byte[] data,
       Duration timeout) {
-    var place = transport.components.findLock(name);
+    var place = transport.lockMounts.find(name);
     return Lock.acquire(sessions, place.component(),
         new Locks.WantedLock().path(place.path()).kind(kind), permits, data, timeout);
   }
@@ -242,7 +242,7 @@ public final class Client implements Caller, AutoCloseable {
 
   /** Returns the value of an election's leader, if there is one. */
   public Optional<String> leader(String name) {
-    var place = transport.components.findLock(name);
+    var place = transport.lockMounts.find(name);
     return new Locks(this, place.component())
         .claims(new Locks.ClaimsParams().path(place.path())).claims().stream()
         .filter(claim -> claim.holds() && !claim.ghost()).findFirst()
@@ -252,7 +252,7 @@ public final class Client implements Caller, AutoCloseable {
   /** Follows the terms of an election. */
   public Terms observe(String name) {
     return new Terms(name, request -> {
-      var place = transport.components.findLock(name);
+      var place = transport.lockMounts.find(name);
       return new Locks(shared.get().idling(() -> false), place.component())
           .observe(request.path(place.path()));
     });

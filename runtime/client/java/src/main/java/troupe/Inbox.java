@@ -1,5 +1,7 @@
 package troupe;
 
+import static java.util.stream.Collectors.toSet;
+
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -66,6 +68,20 @@ final class Inbox {
     hasRoom = new Signal();
     if (attempts.size() < worker.slots.count) hasRoom.set();
     return isComplete;
+  }
+
+  /** Returns the known attempts that a reply with changes is about. */
+  static Set<Key> changed(Set<Key> known, Tasks.PollResult changes) {
+    var names = new HashSet<>(changes.removed());
+    changes.assignments().forEach(assigned -> names.add(assigned.name()));
+    return known.stream().filter(key -> names.contains(key.name())).collect(toSet());
+  }
+
+  /** Whether a removed task has arrived since the poll, so that it may be a newer attempt. */
+  synchronized boolean removesNewer(Set<Key> known, Tasks.PollResult changes) {
+    var removed = new HashSet<>(changes.removed());
+    return attempts.keySet().stream()
+        .anyMatch(key -> removed.contains(key.name()) && !known.contains(key));
   }
 
   void pauseWhileFull() {

@@ -7,6 +7,7 @@ import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.TreeMap;
 import java.util.UUID;
 import troupe.api.Tasks;
 
@@ -27,7 +28,9 @@ public final class JobHandle {
   public static final class StartOptions {
     String key;
     String tenant = "";
-    RunPlacement placement = RunPlacement.NONE;
+    List<String> labels = List.of();
+    List<Tasks.Amount> costs = List.of();
+    private long patienceMs;
     private Integer priority;
     private long delayMs;
     private Instant at;
@@ -70,7 +73,7 @@ public final class JobHandle {
 
     /** Only a worker that has all of these labels gets the run. */
     public StartOptions labels(String... values) {
-      placement = placement.withLabels(List.of(values));
+      labels = List.of(values);
       return this;
     }
 
@@ -80,13 +83,14 @@ public final class JobHandle {
      * patience, so state costs by region, not for each run.
      */
     public StartOptions costs(Map<String, Integer> values) {
-      placement = placement.withCosts(values);
+      costs = new TreeMap<>(values).entrySet().stream()
+          .map(cost -> new Tasks.Amount().name(cost.getKey()).amount(cost.getValue())).toList();
       return this;
     }
 
     /** For this time after it is due, the run waits for a worker of the lowest cost. */
     public StartOptions patience(Duration value) {
-      placement = placement.withPatience(value);
+      patienceMs = value.isNegative() ? -1 : Deadline.millisUp(value); // The server refuses -1.
       return this;
     }
 
@@ -97,7 +101,9 @@ public final class JobHandle {
       copy.priority = priority;
       copy.delayMs = delayMs;
       copy.at = at;
-      copy.placement = placement;
+      copy.labels = labels;
+      copy.costs = costs;
+      copy.patienceMs = patienceMs;
       return copy;
     }
 
@@ -123,7 +129,9 @@ public final class JobHandle {
       if (!tenant.isEmpty()) inputs.tenant(tenant);
       if (delayMs != 0) inputs.delayMs(delayMs);
       if (startAtMs() != 0) inputs.startAtMs(startAtMs());
-      placement.applyTo(inputs);
+      if (!labels.isEmpty()) inputs.labels(labels);
+      if (!costs.isEmpty()) inputs.costs(costs);
+      if (patienceMs != 0) inputs.patienceMs(patienceMs);
       return inputs;
     }
 
@@ -134,10 +142,13 @@ public final class JobHandle {
       if (!tenant.isEmpty()) request.tenant(tenant);
       if (delayMs != 0) request.delayMs(delayMs);
       if (startAtMs() != 0) request.startAtMs(startAtMs());
-      placement.applyTo(request);
+      if (!labels.isEmpty()) request.labels(labels);
+      if (!costs.isEmpty()) request.costs(costs);
+      if (patienceMs != 0) request.patienceMs(patienceMs);
     }
   }
 
+  /** The server reads -1 as "not set". */
   static int checkedPriority(int value) {
     if (value >= 0 && value <= 9) return value;
     throw badRequest("the priority " + value + " is invalid; pass 0 (lowest) to 9 (highest)");
@@ -213,12 +224,30 @@ public final class JobHandle {
   }
 
   /**
-   * Starts a run for each input as {@code start} does, but in few calls. It keeps their order. An
-   * invalid input starts no run. A later exception has the runs that have {@link
+   * Starts a run for each input as {@code start} does, but in few calls. It keeps their order. It
+   * first checks all keys, tenants and parameters. A later exception has the runs that have {@link
    * TroupeException#started}, and those {@link TroupeException#inDoubt}.
    */
   public List<RunHandle> startMany(Iterable<RunInput> inputs) {
     return new BulkStart(this, client.timeoutShare()).start(inputs);
+  }
+
+  /** Waits without a limit for runs of this job, and returns their results in order. */
+  public List<byte[]> results(List<RunHandle> runs) throws InterruptedException {
+    return results(runs, null, null);
+  }
+
+  /**
+   * Is {@link RunHandle#result(String, Duration)} for many runs of this job, in few requests. It
+   * throws for the first run that has no result.
+   */
+  public List<byte[]> results(List<RunHandle> runs, String task, Duration timeout)
+      throws InterruptedException {
+    for (RunHandle run : runs) {
+      if (run.job.id.name().equals(id.name())) continue;
+      throw badRequest("the job " + id.name() + " cannot read " + run + "; use that job's handle");
+    }
+    return RunHandle.within(timeout, end -> RunReader.resultsOf(runs, task, end));
   }
 
   /** Its calls have their whole timeout, also if the session is lost. */
@@ -236,13 +265,7 @@ public final class JobHandle {
       return new TroupeException.Unavailable(
           run + " was not started: the request was not sent, or no member accepted it" + cause);
     }
-    if (error.code().equals("key_taken")) return new TroupeException.KeyTaken(error, run);
-    // The job's own limits have the same code as a quota.
-    if (error.code().equals("quota_exceeded")
-        && error.getMessage().contains("job \"" + run.job.id.name() + "\" has ")) {
-      return new TroupeException.JobFull(error);
-    }
-    return error;
+    return error.code().equals("key_taken") ? new TroupeException.KeyTaken(error, run) : error;
   }
 
   /** Returns the handle of the run that was started with this key. It sends no request. */

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import troupe.Holdings.Delivery;
@@ -22,7 +21,6 @@ public final class QueueConsumer extends Loop {
 
   private static final long POLL_MS = 1000; // A drain waits for the poll, which may get a message.
   private static final int MAX_REASON_CHARS = 1000;
-  private static final long MAX_BACKOFF_S = 240; // The jitter adds up to a quarter.
   private static final Duration MAX_DELAY = Duration.ofDays(10 * 365); // The server's limit.
   private static final Duration CHECK = Duration.ofMillis(250); // A stop wakes no thread.
   private static final Duration ABORT_WAIT = Duration.ofSeconds(3);
@@ -232,8 +230,8 @@ public final class QueueConsumer extends Loop {
     boolean isPermanent = HandlerErrors.find(error, PermanentException.class).isPresent();
     var later = HandlerErrors.find(error, RetryLater.class).filter(any -> !isPermanent);
     if (later.isEmpty()) Transport.LOG.log(WARNING, "the handler of " + name + " failed", error);
-    long delayMs = later.map(each -> Deadline.millisUp(Deadline.min(each.delay(), MAX_DELAY)))
-        .orElseGet(() -> delayMsAfter(delivery.message.deliveries()));
+    Long delayMs = later.map(each -> Deadline.millisUp(Deadline.min(each.delay(), MAX_DELAY)))
+        .orElse(retryDelay == null ? null : retryDelay.toMillis());
     String reason = shorten(error.toString());
     report(() -> {
       try {
@@ -247,12 +245,6 @@ public final class QueueConsumer extends Loop {
         return List.of(delivery);
       }
     });
-  }
-
-  private long delayMsAfter(long deliveries) {
-    if (retryDelay != null) return retryDelay.toMillis();
-    long baseMs = 1000 * Math.min(1L << Math.min(Math.max(deliveries - 1, 0), 8), MAX_BACKOFF_S);
-    return baseMs + ThreadLocalRandom.current().nextLong(baseMs / 4);
   }
 
   /** Returns valid text of a bounded length. The encoding replaces unpaired surrogates. */

@@ -22,10 +22,11 @@ record Receipts(String component, String queue) {
         .ack(new Queues.AckParams().queue(queue).receipts(of(deliveries))).stale());
   }
 
-  /** Returns whether the message has become a dead letter. */
-  boolean nack(Caller caller, String receipt, long delayMs, String reason, boolean isPermanent) {
-    return new Queues(caller, component).nack(new Queues.NackParams().queue(queue).receipt(receipt)
-        .delayMs(delayMs).reason(reason).permanent(isPermanent)).dead();
+  /** Returns whether the message is now a dead letter. Without a delay, the server backs off. */
+  boolean nack(Caller caller, String receipt, Long delayMs, String reason, boolean isPermanent) {
+    var params = new Queues.NackParams().queue(queue).receipt(receipt).reason(reason);
+    if (delayMs != null) params.delayMs(delayMs);
+    return new Queues(caller, component).nack(params.permanent(isPermanent)).dead();
   }
 
   void release(Caller caller, List<Delivery> deliveries) {

@@ -20,6 +20,8 @@ record Request(String method, String target, byte[] body, Map<String, String> he
     Duration waitTime, Effect effect, long sessionMark) {
   /** The server's limit for a call, except for those of the lock recipe. */
   static final Duration MAX_WAIT = Duration.ofMinutes(5);
+  /** With this header, the server finds the component. */
+  static final String RECIPE_TYPE = "Troupe-Recipe-Type";
 
   enum Effect {
     /** The caller need not know whether the request took effect, or how often. */
@@ -41,16 +43,20 @@ record Request(String method, String target, byte[] body, Map<String, String> he
   }
 
   static Request harmless(Call call) {
-    return new Request(call.method(), call.target(), call.body(),
-        Map.of("Content-Type", "application/json"), call.waitTime(), Effect.HARMLESS);
+    return of(call, Effect.HARMLESS);
   }
 
   static Request of(Call call) {
     Effect effect = call.method().equals("GET") ? Effect.HARMLESS
         : call.keyed() ? Effect.KEYED : Effect.UNREPEATABLE;
+    Request request = OwnJob.withHeader(of(call, effect));
+    return call.keyed() ? request.with("Idempotency-Key", UUID.randomUUID().toString()) : request;
+  }
+
+  private static Request of(Call call, Effect effect) {
     var request = new Request(call.method(), call.target(), call.body(),
         Map.of("Content-Type", "application/json"), call.waitTime(), effect);
-    return call.keyed() ? request.with("Idempotency-Key", UUID.randomUUID().toString()) : request;
+    return call.recipeType() == null ? request : request.with(RECIPE_TYPE, call.recipeType());
   }
 
   /** Returns the target of a znode below /v1/tree or /v1/watch. */

@@ -5,7 +5,6 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.Function;
@@ -89,7 +88,7 @@ public final class RunHandle {
    * going. NoNode means that the run does not exist.
    */
   public RunFactsState await(Duration timeout) throws InterruptedException {
-    return within(timeout, reader -> reader.awaitEnd().summary().state());
+    return within(timeout, end -> new RunReader(this, end).awaitEnd().summary().state());
   }
 
   /** Waits without a limit for the result of the only final task. */
@@ -108,10 +107,7 @@ public final class RunHandle {
    * NoResult, and IncompleteResult for a result that is cut or masked.
    */
   public byte[] result(String task, Duration timeout) throws InterruptedException {
-    NamedTask found = within(timeout, reader -> reader.finishedTask(task));
-    if (!found.isFannedOut()) return found.checkedResult(this);
-    throw new TroupeException.NoResult("task " + found.name() + " of " + this
-        + " is fanned out; call `results`, or name an item such as " + found.name() + "~0");
+    return within(timeout, end -> new RunReader(this, end).results(task, false)).get(0);
   }
 
   /**
@@ -119,15 +115,7 @@ public final class RunHandle {
    * item that was skipped or marked as succeeded has an empty result.
    */
   public List<byte[]> results(String task, Duration timeout) throws InterruptedException {
-    return within(timeout, reader -> {
-      NamedTask found = reader.finishedTask(task);
-      if (!found.isFannedOut()) return List.of(found.checkedResult(this));
-      var results = new ArrayList<byte[]>();
-      for (int index = 0; index < found.details().items(); index++) {
-        results.add(reader.item(found.name() + "~" + index).checkedResult(this));
-      }
-      return results;
-    });
+    return within(timeout, end -> new RunReader(this, end).results(task, true));
   }
 
   /** Cancels the run, unless it has ended. {@code await} returns once its tasks have stopped. */
@@ -172,11 +160,9 @@ public final class RunHandle {
         + "restore or was never started (" + reason + ")" + hint);
   }
 
-  private <T> T within(Duration timeout, Function<RunReader, T> action)
-      throws InterruptedException {
+  static <T> T within(Duration timeout, Function<Deadline, T> action) throws InterruptedException {
     try {
-      return action.apply(
-          new RunReader(this, Deadline.after(timeout != null ? timeout : Deadline.FOREVER)));
+      return action.apply(Deadline.after(timeout != null ? timeout : Deadline.FOREVER));
     } catch (TroupeException.Interrupted interrupted) {
       throw interrupted.clearingStatus();
     }

@@ -73,13 +73,12 @@ final class RunPolling {
   /** Adds a job's active runs to {@code active}, and returns the cost. */
   private static long listActive(JobHandle job, Set<String> active) {
     var request = new Tasks.ListRunsParams().job(job.id.name())
-        .state(Tasks.ListRunsParamsState.ACTIVE).limit(1000);
+        .state(Tasks.ListRunsParamsState.ACTIVE).limit(1000).skipHistory(true);
     for (long cost = PAGE_COST_MS; ; cost += PAGE_COST_MS) {
       try {
         var page = job.tasks.listRuns(request);
         page.runs().forEach(run -> active.add(run.run()));
-        // From "/h/" on, the pages are the history.
-        if (page.next().isEmpty() || page.next().contains("/h/")) return cost;
+        if (page.next().isEmpty()) return cost;
         request.after(page.next());
       } catch (RuntimeException error) {
         throwIfOutage(error);

@@ -87,8 +87,7 @@ public final class Session implements Caller {
   /** Makes a call in this session, or throws SessionExpired. */
   @Override
   public byte[] invoke(Call call) {
-    Call complete = transport.components.withComponent(OwnJob.withFlag(call));
-    byte[] result = send(Request.of(complete), transport.timeout).body();
+    byte[] result = send(Request.of(call), transport.timeout).body();
     if (call.target().equals("/v1/txn") && call.body() != null
         && new String(call.body(), UTF_8).contains("\"ephemeral\":true")) {
       hasEphemerals.set(true);
@@ -98,8 +97,7 @@ public final class Session implements Caller {
 
   /** Makes a call that is safe to repeat, so the server need not keep its result. */
   byte[] invokeRepeatable(Call call) {
-    return send(Request.harmless(transport.components.withComponent(call)), transport.timeout)
-        .body();
+    return send(Request.harmless(call), transport.timeout).body();
   }
 
   /** Returns a caller whose polls may wait long, but return when {@code stop} is true. */
@@ -108,8 +106,7 @@ public final class Session implements Caller {
     if (timeout.compareTo(transport.timeout) > 0) return this;
     if (!transport.hasSettled() || stop.getAsBoolean()) return this;
     return call -> call.waitTime().isZero() ? invoke(call)
-        : send(Request.of(transport.components.withComponent(call)).waitingOnly(IDLE_WAIT),
-            transport.timeout, stop).body();
+        : send(Request.of(call).waitingOnly(IDLE_WAIT), transport.timeout, stop).body();
   }
 
   /** Like {@link #invoke}, but returns the whole response. */

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
-import java.util.stream.LongStream;
 import troupe.api.Tasks;
 
 /** One attempt of a task, as its handler sees it. Any thread may use it. */
@@ -91,10 +90,7 @@ public final class Task {
    * NoResult for a fanned-out task, which needs {@link #resultsOf}.
    */
   public byte[] resultOf(String task) {
-    var details = describe(task);
-    if (!details.fannedOut()) return TaskResults.checkedResult(details, titleOf(task));
-    throw new TroupeException.NoResult(titleOf(task) + " is fanned out; call `resultsOf`, or name "
-        + "an item such as " + task + "~0");
+    return upstream(task, false).get(0);
   }
 
   /**
@@ -102,11 +98,14 @@ public final class Task {
    * item that has not succeeded has an empty result.
    */
   public List<byte[]> resultsOf(String task) {
-    var details = describe(task);
-    if (!details.fannedOut()) {
-      return List.of(TaskResults.checkedResult(details, titleOf(task)));
-    }
-    return LongStream.range(0, details.items()).mapToObj(i -> resultOf(task + "~" + i)).toList();
+    return upstream(task, true);
+  }
+
+  private List<byte[]> upstream(String task, boolean items) {
+    var query = new Tasks.ReadResultsParams().job(assignment.job()).runs(List.of(assignment.run()))
+        .task(task).items(items).upstream(true);
+    return TaskResults.read(query, page -> worker.call(tasks -> tasks.readResults(page))).stream()
+        .map(TaskResults::resultIn).toList();
   }
 
   /** Sets the items for the tasks that fan out over this one. */
@@ -125,21 +124,10 @@ public final class Task {
     return details != null ? details : readDetails();
   }
 
-  private String titleOf(String task) {
-    return "task " + task + " of run " + assignment.run() + " of job " + assignment.job();
-  }
-
   /** Reads this task's current details. */
   Tasks.DescribeTaskResult readDetails() {
-    return worker.call(
-        tasks -> TaskResults.describeIgnoringResult(tasks, paramsOf(assignment.task())));
-  }
-
-  private Tasks.DescribeTaskResult describe(String task) {
-    return worker.call(tasks -> tasks.describeTask(paramsOf(task)));
-  }
-
-  private Tasks.DescribeTaskParams paramsOf(String task) {
-    return new Tasks.DescribeTaskParams().job(assignment.job()).run(assignment.run()).task(task);
+    var params = new Tasks.DescribeTaskParams().job(assignment.job()).run(assignment.run())
+        .task(assignment.task());
+    return worker.call(tasks -> TaskResults.describeIgnoringResult(tasks, params));
   }
 }

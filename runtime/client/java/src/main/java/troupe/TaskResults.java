@@ -1,16 +1,14 @@
 package troupe;
 
-import static java.nio.charset.StandardCharsets.ISO_8859_1;
-
-import java.util.regex.Pattern;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Function;
 import troupe.api.Tasks;
 import troupe.api.Tasks.DescribeTaskResult;
+import troupe.api.Tasks.Outcome;
 
-/** Reads the replies of describeTask, for the handles of runs and for a worker's tasks. */
+/** Reads the outcomes of tasks, for the handles of runs and for a worker's tasks. */
 final class TaskResults {
-  private static final Pattern CUT_LINE =
-      Pattern.compile("\\n\\[troupe: this result is cut: ([^\\n]+)]\\n\\z");
-
   private TaskResults() {}
 
   /** The two types have the same components. */
@@ -23,23 +21,30 @@ final class TaskResults {
         task.workerGraceMs(), task.workerKind());
   }
 
-  /**
-   * Returns the result of the task that {@code title} names, or throws IncompleteResult. A server
-   * makes this check only from feature level 9.
-   */
-  static byte[] checkedResult(DescribeTaskResult details, String title) {
-    var line = CUT_LINE.matcher(new String(details.result(), ISO_8859_1));
-    String reason;
-    if (line.find()) {
-      reason = line.group(1) + "; store large data elsewhere, and return its location";
-    } else if (details.resultMasked()) {
-      reason = "its worker has masked a secret in it; leave the value out, or move it from "
-          + "`secrets` to `env` if it is not secret";
-    } else {
-      return details.result();
+  /** Returns the outcomes of all pages, up to and with the first that has no result. */
+  static List<Outcome> read(Tasks.ReadResultsParams query,
+      Function<Tasks.ReadResultsParams, Tasks.ReadResultsResult> call) {
+    var outcomes = new ArrayList<Outcome>();
+    while (true) {
+      var page = call.apply(query.offset(outcomes.size()));
+      for (Outcome outcome : page.outcomes()) {
+        outcomes.add(outcome);
+        if (outcome.code() != Tasks.OutcomeCode.OK) return outcomes;
+      }
+      if (outcomes.size() >= page.total()) return outcomes;
     }
-    throw new TroupeException.IncompleteResult(
-        "the result of " + title + " is incomplete: " + reason);
+  }
+
+  /** Returns the result, or throws the reason why there is none. */
+  static byte[] resultIn(Outcome outcome) {
+    return switch (outcome.code()) {
+      case OK -> outcome.result().clone(); // Several waits may have the same reply.
+      case RUN_FAILED ->
+          throw new TroupeException.RunFailed(outcome.message(), outcome.task(), outcome.error());
+      case RUN_CANCELLED -> throw new TroupeException.RunCancelled(outcome.message());
+      case INCOMPLETE_RESULT -> throw new TroupeException.IncompleteResult(outcome.message());
+      default -> throw new TroupeException.NoResult(outcome.message());
+    };
   }
 
   /** Also succeeds if the task's result is incomplete. */

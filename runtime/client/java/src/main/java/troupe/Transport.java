@@ -60,7 +60,7 @@ final class Transport {
   /** Set when the client is closed. It aborts all requests. */
   final Signal closed = new Signal();
   final Duration timeout;
-  final Components components = new Components(this);
+  final LockMounts lockMounts = new LockMounts(this);
   final SeenZxids seen = new SeenZxids();
   private final Members members;
   private final Supplier<String> login;
@@ -109,8 +109,7 @@ final class Transport {
 
   /** Makes a call without a session, so that a session's loss does not cut its timeout short. */
   byte[] invoke(Call call) {
-    return send(Request.of(components.withComponent(OwnJob.withFlag(call))), closed, timeout)
-        .body();
+    return send(Request.of(call), closed, timeout).body();
   }
 
   Response get(String target) {

@@ -13,6 +13,7 @@ public class TroupeException extends RuntimeException {
   private static final ObjectMapper MAPPER = new ObjectMapper();
   private static final Set<String> UNKNOWN_NAMES = Set.of("unknown_field", "unknown_method");
 
+  boolean isWrongAddress; // The port answers in another protocol.
   private final String code;
   private Map<String, Object> problem = Map.of();
   private String progress = "";
@@ -93,7 +94,7 @@ public class TroupeException extends RuntimeException {
       default -> new TroupeException(code, detail);
     };
     error.problem = problem;
-    return error;
+    return "job_full".equals(problem.get("recipe_code")) ? new JobFull(error) : error;
   }
 
   /** Whether a recipe call has taken effect, and only its result is missing. */

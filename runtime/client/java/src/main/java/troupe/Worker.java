@@ -6,9 +6,11 @@ import static java.util.stream.Collectors.joining;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
@@ -24,6 +26,8 @@ import troupe.api.Tasks;
  */
 public final class Worker extends Loop {
   private static final long POLL_MS = 1000;
+  /** A report's reply can bring a task after a poll has named its removal. A whole poll sees it. */
+  private static final Duration WHOLE_POLL_INTERVAL = Duration.ofSeconds(10);
 
   String name = uniqueName("java");
   final Handler handler;
@@ -43,7 +47,7 @@ public final class Worker extends Loop {
   final Signal ended = new Signal();
   private final Sessions.Renewed sessions;
   private boolean hasOwnPrefix;
-  private String component; // If it is null, the client finds the scheduler.
+  private String component; // If it is null, the server finds the scheduler.
   private List<String> labels = List.of();
   private List<String> jobs = List.of();
   private List<Tasks.Amount> resources = List.of();
@@ -52,6 +56,8 @@ public final class Worker extends Loop {
   private Slots.Offer offer; // Of the last registration, even if that has failed.
   private Session blockedSession; // The last one that the log has named.
   private boolean isInboxFinal; // It was read after the scheduler had learnt of the drain.
+  private String cursor = ""; // If it is set, the next poll asks only for the changes.
+  private Deadline wholePollDue = Deadline.now();
 
   /** A task can run more than once, so its effects must be idempotent. */
   @FunctionalInterface
@@ -203,12 +209,23 @@ public final class Worker extends Loop {
     boolean isBusy =
         !known.isEmpty() || !inbox.withdrawn().isEmpty() || offer.slots() != slots.count;
     var request = new Tasks.PollParams().worker(name)
-        .known(known.stream().map(Inbox.Key::name).toList())
         .waitMs(isDraining == isInboxFinal ? POLL_MS : 0);
+    boolean isWhole = cursor.isEmpty() || wholePollDue.hasPassed();
+    if (isWhole) {
+      request.known(known.stream().map(Inbox.Key::name).toList());
+      wholePollDue = Deadline.after(WHOLE_POLL_INTERVAL);
+    } else {
+      request.cursor(cursor);
+    }
+    cursor = "";
     var polls = new Tasks(current.idling(
         () -> isBusy || isStopping() || load.value() != sentLoad), component);
-    var listed = callIn(current, unused -> polls.poll(request)).assignments();
-    isInboxFinal = inbox.polled(known, listed) && isDraining;
+    var reply = callIn(current, unused -> polls.poll(request));
+    boolean isCurrent = isWhole || !inbox.removesNewer(known, reply);
+    boolean isComplete =
+        inbox.polled(isWhole ? known : Inbox.changed(known, reply), reply.assignments());
+    if (isCurrent && isComplete) cursor = Objects.requireNonNullElse(reply.cursor(), "");
+    isInboxFinal = isComplete && isDraining;
     if (!isDraining) inbox.pauseWhileFull();
   }
 
@@ -236,6 +253,7 @@ public final class Worker extends Loop {
     if (session != null && session != current) session.startClosing();
     long value = load.value();
     sentLoad = -1;
+    cursor = "";
     if (session == null) claimName(current);
     callIn(current, tasks -> {
       tasks.register(new Tasks.RegisterParams().worker(name).record(asRecord(isDraining, value)));

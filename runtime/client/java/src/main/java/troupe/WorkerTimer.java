@@ -1,6 +1,7 @@
 package troupe;
 
 import static java.lang.System.Logger.Level.DEBUG;
+import static java.lang.System.Logger.Level.WARNING;
 
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -15,6 +16,7 @@ final class WorkerTimer {
   private final Worker worker;
   private final Set<Attempt> running = new HashSet<>();
   private boolean isTicking;
+  private boolean hasFailed; // In the current tick.
 
   WorkerTimer(Worker worker) {
     this.worker = worker;
@@ -40,12 +42,14 @@ final class WorkerTimer {
     while (!worker.ended.await(INTERVAL)) {
       List<Attempt> attempts = snapshot();
       if (attempts.isEmpty()) return;
+      hasFailed = false;
       try {
         tick(attempts);
-      } catch (RuntimeException | OutOfMemoryError error) { // The next tick repeats them.
-        Transport.LOG.log(DEBUG, "heartbeats of the worker " + worker.name + " failed: " + error);
-        worker.ended.await(Outage.PAUSE);
+      } catch (RuntimeException | OutOfMemoryError error) { // The other handlers need this thread.
+        Transport.LOG.log(WARNING, "the timer of the worker " + worker.name + " failed", error);
+        hasFailed = true;
       }
+      if (hasFailed) worker.ended.await(Outage.PAUSE); // The next tick repeats those heartbeats.
     }
   }
 
@@ -58,10 +62,19 @@ final class WorkerTimer {
       var heartbeat = attempt.tick(session, isLost);
       if (heartbeat != null) due.add(new Reports.Entry(attempt, heartbeat));
     }
-    while (!due.isEmpty()) {
-      var batch = Reports.takeBatch(due);
+    while (!due.isEmpty()) send(Reports.takeBatch(due), session, now);
+  }
+
+  /** Repeats the heartbeats of a refused call one by one, so that one refusal stops no other. */
+  private void send(List<Reports.Entry> batch, Session session, Deadline now) {
+    try {
       worker.callIn(session, tasks -> worker.reports.call(tasks, batch));
       batch.forEach(entry -> entry.attempt().heartbeatAnswered(entry.report(), session, now));
+    } catch (TroupeException error) {
+      Transport.LOG.log(DEBUG, "heartbeats of the worker " + worker.name + " failed: " + error);
+      hasFailed = true;
+      if (batch.size() == 1 || error.isOutage()) return;
+      batch.forEach(entry -> send(List.of(entry), session, now));
     }
   }
 }

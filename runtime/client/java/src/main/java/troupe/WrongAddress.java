@@ -11,7 +11,6 @@ import java.util.Set;
 
 /** Recognises the ports of a server at which no attempt will find the HTTP API. */
 final class WrongAddress {
-  static final String PREFIX = "wrong address: "; // Of the error's detail.
   // A four-letter word for ZooKeeper, and invalid in the other protocols.
   private static final String PROBE = "srvr / \r\n\r\n";
   private static final int PROBE_TIMEOUT_MS = 1000;
@@ -35,9 +34,11 @@ final class WrongAddress {
     String kind = portKind(urls.get(0));
     if (kind == null || urls.stream().skip(1).anyMatch(url -> portKind(url) == null)) return;
     String host = URI.create(urls.get(0)).getHost();
-    throw new TroupeException.Unavailable(PREFIX + urls.get(0) + " is a " + kind
+    var error = new TroupeException.Unavailable("wrong address: " + urls.get(0) + " is a " + kind
         + " port; use the gateway.http port, by default http://" + host + ":2180"
         + (Set.of("127.0.0.1", "localhost").contains(host) ? LOCAL_ENSEMBLE : ""));
+    error.isWrongAddress = true;
+    throw error;
   }
 
   /** Returns null for a closed connection: the server may be overloaded, or behind a proxy. */

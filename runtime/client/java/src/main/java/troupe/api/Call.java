@@ -11,7 +11,7 @@ import java.time.Duration;
  * @param needsSession whether the route fails without a session
  * @param keyed whether the route takes an Idempotency-Key, which makes a retry safe
  * @param waitTime how long the server may wait before it answers
- * @param recipeType null, or the type by which the client finds the component; {@code target} then
+ * @param recipeType null, or the type by which the server finds the component; {@code target} then
  *     has only the default name
  */
 public record Call(String method, String target, byte[] body, boolean needsSession, boolean keyed,

@@ -227,6 +227,14 @@ public final class Tasks {
   }
 
   /**
+   * Returns the outcome of `task`, or else of the only final task, for each of up to 1,000 runs. It
+   * does not wait.
+   */
+  public ReadResultsResult readResults(ReadResultsParams params) {
+    return route("read_results", false).send(caller, params, ReadResultsResult.class);
+  }
+
+  /**
    * Makes this session the named worker until the session ends. Call it again to change the
    * settings. `record` is the text form of the settings; give one of the two. `takeover_key` is a
    * random secret of the worker's process. With the same key, a new session takes the name from a
@@ -382,11 +390,20 @@ public final class Tasks {
 
   /**
    * @param details Its state and result. If this is absent, call `describe_task`.
+   * @param outcome That of the only final task. If it is absent, call `read_results`.
    * @param run The name as the caller has given it.
    * @param summary Absent if the run is missing or unreadable; `describe_run` says why.
    * @param task The only final task of a successful run, if `details` is set.
    */
-  public record EndedRun(TaskDetails details, String job, String run, RunFacts summary,
+  public record EndedRun(TaskDetails details, String job, Outcome outcome, String run,
+      RunFacts summary, String task) {}
+
+  /**
+   * @param error With `run_failed`, the error of the task's last attempt.
+   * @param message For people. It explains every code but `ok`.
+   * @param task The task that has the result or the error, if there is one.
+   */
+  public record Outcome(OutcomeCode code, String error, String message, byte[] result,
       String task) {}
 
   /**
@@ -1117,9 +1134,11 @@ public final class Tasks {
       boolean stalled, long taskLoad, long tasks, List<Amount> used, String worker) {}
 
   public static final class PollParams {
+    private String cursor;
     private List<String> known;
     private Long waitMs;
     private String worker;
+    public PollParams cursor(String value) { cursor = value; return this; }
     public PollParams known(List<String> value) { known = value; return this; }
     /** How long the call may wait, in milliseconds. Default: 0. */
     public PollParams waitMs(long value) { waitMs = value; return this; }
@@ -1127,7 +1146,7 @@ public final class Tasks {
     public PollParams worker(String value) { worker = value; return this; }
   }
 
-  public record PollResult(List<Assignment> assignments) {}
+  public record PollResult(List<Assignment> assignments, String cursor, List<String> removed) {}
 
   /**
    * @param brief Only the names, `attempt`, `fence` and `cancelled` are set. Do not start such an
@@ -1177,6 +1196,25 @@ public final class Tasks {
    */
   public record ReadLogResult(long attempt, boolean complete,
       @Json(unsigned = true) long nextOffset, @Json(unsigned = true) long offset, String text) {}
+
+  public static final class ReadResultsParams {
+    private Boolean items;
+    private String job;
+    private Long offset;
+    private List<String> runs;
+    private String task;
+    private Boolean upstream;
+    public ReadResultsParams items(boolean value) { items = value; return this; }
+    /** Required. */
+    public ReadResultsParams job(String value) { job = value; return this; }
+    public ReadResultsParams offset(long value) { offset = value; return this; }
+    /** Required. */
+    public ReadResultsParams runs(List<String> value) { runs = value; return this; }
+    public ReadResultsParams task(String value) { task = value; return this; }
+    public ReadResultsParams upstream(boolean value) { upstream = value; return this; }
+  }
+
+  public record ReadResultsResult(List<Outcome> outcomes, long total) {}
 
   public static final class RegisterParams {
     private Boolean draining;
@@ -1446,6 +1484,9 @@ public final class Tasks {
       List<Boolean> started) {}
 
   public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
+
+  public enum OutcomeCode { OK, ACTIVE, RUN_FAILED, RUN_CANCELLED, NO_RESULT, INCOMPLETE_RESULT,
+      UNRECOGNIZED }
 
   public enum JobFollowRule { ALL_SUCCESS, ALL_DONE, ONE_SUCCESS, NONE_FAILED, UNRECOGNIZED }
 
