@@ -30,7 +30,7 @@ public:
 
 private:
   struct parsed_instance {
-    std::uint64_t modified = 0;            ///< The znode's mzxid.
+    std::uint64_t modified = 0;           ///< The znode's mzxid.
     std::optional<endpoint> target = {};  ///< Empty if the instance may get no traffic.
     std::uint64_t rank = 0;
   };

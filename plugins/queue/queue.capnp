@@ -123,8 +123,8 @@ interface Queues {
            delayOmitted :Text $Recipe.jsonHidden $Recipe.addedIn(9))
        -> (dead :Bool) $Recipe.sessionless;
   # Returns a message to the queue after `delay_ms`; 0 means at once. With -1, or without a delay in
-  # JSON, it backs off: the delay doubles with each delivery, from 1 second to about 4 minutes. After
-  # the mount's `max_deliveries`, or with `permanent`, the message becomes a dead letter instead.
+  # JSON, it backs off: the delay doubles with each delivery, from 1 second to about 4 minutes.
+  # After the mount's `max_deliveries`, or with `permanent`, it becomes a dead letter instead.
 
   extend @4 (call :Recipe.CallOptions, queue :Text $Recipe.jsonRequired,
              receipt :Text $Recipe.jsonRequired, visibilityMs :Int64) -> () $Recipe.sessionless;

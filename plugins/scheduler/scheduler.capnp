@@ -42,8 +42,8 @@ interface Scheduler {
   # `started` reports that this call, or an earlier attempt of it, has created the run, and
   # `reused_key` that an earlier run had the key.
   # Unless `now` is set, the run waits its turn under the job's `overlap`; `waiting` says why.
-  # A task of the job sets `from_task`, which means `now` unless the job's `overlap` is `allow`. Over
-  # HTTP, the header Troupe-Task does that.
+  # A task of the job sets `from_task`, which means `now` unless the job's `overlap` is `allow`.
+  # Over HTTP, the header Troupe-Task does that.
   # A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks.
   # The job's `parameters` replace omitted ones, and `used_default` reports that. Empty ones count
   # as omitted unless `allow_empty` is set, so set it whenever you pass `parameters`.

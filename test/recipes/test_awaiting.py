@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Waits for runs on the server: permissions, `tasks run --wait`, and handlers that wait."""
+"""Waits for runs on the server: results, permissions, `tasks run --wait`, and waiting handlers."""
 
 import json
 import unittest
@@ -17,6 +17,10 @@ def awaited(job: str, key: str, **fields: str) -> dict[str, str]:
     return {"job": job, "run": f"k-{key}", **fields}
 
 
+def attempt_of(task: dict[str, Any]) -> dict[str, Any]:
+    return {key: task[key] for key in ("name", "attempt", "fence")}
+
+
 class Awaiting(unittest.TestCase):
 
     def setUp(self) -> None:
@@ -31,13 +35,18 @@ class Awaiting(unittest.TestCase):
         for key in keys:
             self.call("start_run", job=job, key=key)
 
-    def report_all(self, state: str, worker: str = "w", **fields: str) -> list[str]:
+    def report_all(self, state: str, worker: str = "w", **fields: Any) -> list[str]:
         """Reports on the worker's tasks once it has any, and returns their names."""
         tasks = wait_until(lambda: self.call("poll", worker=worker)["assignments"], "a task")
         self.call("report", worker=worker, reports=[
-            {key: task[key] for key in ("name", "attempt", "fence")} | {"state": state, **fields}
-            for task in tasks])
+            attempt_of(task) | {"state": state, **fields} for task in tasks])
         return [task["name"] for task in tasks]
+
+    def wait_for_assignments(self, count: int) -> Any:
+        def all_tasks() -> Any:
+            tasks = self.call("poll", worker="w")["assignments"]
+            return len(tasks) == count and tasks
+        return wait_until(all_tasks, f"{count} tasks")
 
     def wait_for_awaited_runs(self, count: int) -> None:
         wait_until(lambda: f'"runs_awaited":"{count}"'.encode()
@@ -64,6 +73,104 @@ class Awaiting(unittest.TestCase):
                           for job, run in ended.items()},
                          {"open": ("k-order:17", "succeeded", "north"),
                           "open-closed": ("k-order:17", "succeeded", None)})
+
+    def test_the_server_chooses_a_result_or_explains_why_there_is_none(self) -> None:
+        self.call("register", worker="w", jobs=["*"], slots=9)
+        for key, state, fields in (("good", "succeeded", {"output": "north"}),
+                                   ("bad", "failed", {"output": "x" * 300, "retry": False})):
+            self.start_runs("j", key)
+            self.report_all(state, **fields)
+        self.start_runs("ends", "1", tasks=[{"name": "a"}, {"name": "b"}])
+        self.wait_for_assignments(2)
+        self.report_all("succeeded", output="south")
+        self.call("register", worker="w", jobs=["*"], draining=True)
+        self.start_runs("j", "cancelled", "active")
+        self.call("control", action="cancel_run", job="j", run="k-cancelled")
+
+        runs = ["k-good", "k-bad", "k-cancelled", "k-active", "k-missing", "k-good"]
+        page = self.call("read_results", job="j", runs=runs)
+        self.assertEqual([(each["code"], each["task"], each["result"], each["error"])
+                          for each in page["outcomes"]],
+                         [("ok", "t", "north", ""), ("run_failed", "t", "", "x" * 300),
+                          ("run_cancelled", "", "", ""), ("active", "", "", "")])
+        self.assertEqual(page["total"], len(runs))
+        self.assertEqual(self.admin.call("tasks", "read_results", job="j", runs=runs,
+                                         offset=4).outcome, (404, "no_node"))
+        ended = self.call("await_runs", waiter="w", reset=True,
+                          add=[{"job": "j", "run": run} for run in runs[:3]])["ended"]
+        self.assertEqual([run["outcome"] for run in ended], page["outcomes"][:3])
+
+        [ambiguous] = self.call("read_results", job="ends", runs=["k-1"])["outcomes"]
+        self.assertEqual(ambiguous["code"], "no_result")
+        self.assertIn("2 final tasks; name one, such as a or b", ambiguous["message"])
+        [named] = self.call("read_results", job="ends", runs=["k-1"], task="b")["outcomes"]
+        self.assertEqual(named["result"], "south")
+
+    def test_the_results_and_logs_of_many_items_come_in_pages(self) -> None:
+        count = 260
+        self.start_runs("fan", "1", tasks=[{"name": "t", "shards": count}])
+        self.call("register", worker="w", jobs=["*"], slots=count)
+        tasks = self.wait_for_assignments(count)
+        for first in range(0, count, 200):
+            self.call("report", worker="w", reports=[
+                attempt_of(task) | {"state": "succeeded", "output": task["task"]}
+                for task in tasks[first:first + 200]])
+
+        def page(**fields: Any) -> Any:
+            return self.call("read_results", job="fan", runs=["k-1"], **fields)
+
+        wait_until(lambda: page()["outcomes"][0]["code"] == "no_result", "the run's end")
+        pages = [page(items=True), page(items=True, offset=250)]
+        self.assertEqual([each["total"] for each in pages], [count, count])
+        self.assertEqual([item["result"] for each in pages for item in each["outcomes"]],
+                         [f"t~{index}" for index in range(count)])
+        logs = self.call("read_log", job="fan", run="k-1", task="t~0",
+                         more_tasks=[f"t~{index}" for index in range(1, count)])
+        self.assertEqual([each["attempt"] for each in logs["more_pages"]], [1] * 100)
+
+    def test_a_worker_with_many_tasks_polls_only_for_changes(self) -> None:
+        count = 260
+        self.start_runs("fan", "1", tasks=[{"name": "t", "shards": count}])
+        self.call("register", worker="w", jobs=["*"], slots=count + 1)
+        tasks = self.wait_for_assignments(count)
+        cursor = self.call("poll", worker="w", known=[task["name"] for task in tasks])["cursor"]
+
+        def changes(**fields: Any) -> tuple[list[tuple[str, bool]], list[str], str]:
+            reply = self.call("poll", worker="w", cursor=cursor, **fields)
+            return ([(task["name"], task["cancelled"]) for task in reply["assignments"]],
+                    reply["removed"], reply["cursor"])
+
+        self.assertEqual(changes(), ([], [], cursor))
+        self.start_runs("j", "new")
+        added = changes(wait_ms=30_000)
+        self.assertEqual(added[:2], ([("j.k-new.t", False)], []))
+        self.assertEqual(changes(), added)  # The first reply may have been lost.
+        cursor = added[2]
+        self.call("report", worker="w", reports=[attempt_of(tasks[0]) | {"state": "succeeded"}])
+        self.assertEqual(changes(wait_ms=30_000)[:2], ([], [tasks[0]["name"]]))
+        cursor = "1-0"  # That of an earlier leader.
+        self.assertEqual(changes(wait_ms=30_000), ([], [], ""))
+
+    def test_a_header_marks_the_calls_of_a_task_for_its_own_job(self) -> None:
+        self.start_runs("j", "parent", overlap="queue")
+        for key, task, fields, waits in (("other", "k.k-1.t", {}, True),
+                                         ("explicit", "j.k-parent.t", {"now": False}, True),
+                                         ("own", "j.k-parent.t", {}, False)):
+            with self.subTest(key):
+                caller = self.admin.with_headers({"Troupe-Task": task})
+                started = self.call("start_run", caller, job="j", key=key, **fields)
+                self.assertEqual(bool(started["waiting"]), waits)
+
+    def test_refusals_have_the_schedulers_own_codes(self) -> None:
+        self.start_runs("j", "1", max_active=1, overlap="allow")
+        retry = self.admin.with_key("full").with_headers({"Troupe-Retry": "1"})
+        for caller in (self.admin, retry, retry):  # The last one gets the recorded refusal.
+            full = caller.call("tasks", "start_run", job="j", key="2").json
+            self.assertEqual((full["code"], full["recipe_code"]), ("quota_exceeded", "job_full"))
+        missing = self.admin.call("tasks", "describe_job", job="none").json
+        self.assertEqual((missing["code"], missing["recipe_code"]), ("no_node", "no_job"))
+        self.assertNotIn("recipe_code",
+                         self.admin.call("tasks", "describe_run", job="j", run="k-2").json)
 
     def test_a_lost_permission_ends_the_waiting_call(self) -> None:
         ann = self.access.api(self.access.add_user("ann", "read /troupe/tasks/jobs/open"))

@@ -25,6 +25,8 @@ class FrozenCase(unittest.TestCase):
     def replay(self, exchanges: Sequence[Any], varying: Set[str] = frozenset()) -> None:
         self.assertTrue(exchanges)
         for request, frozen in exchanges:
+            if isinstance(request, list) and request[1] == "/recipes/queues/nack":
+                request[2].setdefault("delay_ms", 0)  # That was the default before 0.9.0.
             with self.subTest(request):
                 actual = answer(self.server, request)
                 self.assertEqual(comparable(actual, frozen, varying | MASKING), frozen)

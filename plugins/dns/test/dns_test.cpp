@@ -83,6 +83,22 @@ TEST_CASE("a response fits its transport, whatever bytes the query has") {
   }
 }
 
+TEST_CASE("an instance is parsed again only after a change") {
+  const auto znodes_with = [](const std::string& address, std::uint64_t mzxid) {
+    dns::znode_list znodes(1);
+    const auto data = R"({"address":")" + address + R"(","port":80})";
+    znodes[0].path = "/web/a";
+    znodes[0].data = troupe::blob{std::string_view{data}};
+    znodes[0].zxid = {mzxid};
+    return znodes;
+  };
+  dns::service_instances instances;
+  CHECK(instances.available("/web", znodes_with("10.0.0.1", 1)).at(0).address == "10.0.0.1");
+  CHECK(instances.available("/web", znodes_with("10.0.0.2", 1)).at(0).address == "10.0.0.1");
+  CHECK(instances.available("/web", znodes_with("10.0.0.2", 2)).at(0).address == "10.0.0.2");
+  CHECK(instances.available("/web", {}).empty());
+}
+
 TEST_CASE("a member answers with the available instances, also without a leader", "[simulation]") {
   troupe::testing::sim_ensemble ensemble{
       1,

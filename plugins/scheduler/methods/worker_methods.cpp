@@ -142,9 +142,8 @@ void serve_poll(call_context& in, wire::Scheduler::PollParams::Reader params,
   in.with.common().touched->workers.insert(worker);  // For a new login.
   confirm_worker(in.with, worker);
   details_writer details{in.with, details_writer::source::tree};
-  assignment_writer{details, in.call.who, reply_features_of(in.with, worker)}
-      .put_inbox(
-          inbox, [&](const std::string& name) { return !in.plan.known.contains(name); }, results);
+  assignment_writer{details, in.call.who, reply_features_of(in.with, worker)}.put_inbox(
+      inbox, [&](const std::string& name) { return !in.plan.known.contains(name); }, results);
   for (const auto listed : results.asReader().getAssignments()) {
     in.inbox.listed.insert(string_of(listed.getName()));
     if (listed.getCancelled()) in.inbox.has_cancelled = true;

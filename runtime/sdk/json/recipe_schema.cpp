@@ -58,8 +58,7 @@ result<const json_method*, json_error> recipe_schema::find(std::string_view meth
 
 result<encoded_params, json_error> recipe_schema::encode(const json_method& method,
                                                          std::string_view json,
-                                                         std::uint64_t request_id,
-                                                         bool is_retry,
+                                                         std::uint64_t request_id, bool is_retry,
                                                          std::string_view calling_job) const {
   return json::encode_params(state_->shape_of(method), json, request_id, is_retry, calling_job);
 }

@@ -46,7 +46,7 @@ struct property : public_name {
   capnp::Type field_type = {};  ///< Of `path.back()`, which would derive it again on each use.
   /// Set if `path.back()` has such a type, is in no union and has no explicit default.
   std::optional<plain_slot> slot = {};
-  std::string encoded_name = {};  ///< `name` as a JSON string.
+  std::string encoded_name = {};                   ///< `name` as a JSON string.
   std::optional<schema_field> omission_mark = {};  ///< The Text that `$jsonOmissionMark` names.
   /// With `$jsonSetByTask`: the parameters that leave this one alone if they are given.
   std::optional<std::vector<std::string>> set_by_task_unless = {};

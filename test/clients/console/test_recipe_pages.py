@@ -266,7 +266,8 @@ class RecipePages(BrowserCase):
         dead = False
         while not dead:
             receipt = self.call("queues", "take", queue=ODD)["messages"][0]["receipt"]
-            dead = self.call("queues", "nack", queue=ODD, receipt=receipt, reason=HOSTILE)["dead"]
+            dead = self.call("queues", "nack", queue=ODD, receipt=receipt, reason=HOSTILE,
+                             delay_ms=0)["dead"]
 
     def test_queues(self):
         browser = self.start("queues", "No queues yet", "troupe queue put")

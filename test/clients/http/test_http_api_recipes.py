@@ -145,6 +145,54 @@ class Recipes(ApiCase):
             with self.subTest(outcome=outcome):
                 self.assertEqual(response.outcome, outcome)
 
+    def test_a_type_chooses_the_component(self):
+        def typed(name):
+            return self.api.with_headers({"Troupe-Recipe-Type": f"recipe.{name}"})
+
+        typed("queue").call("renamed", "put", queue="typed", data="x").ok()
+        self.assertEqual(self.api.call("queues", "stats", queue="typed").ok().json["ready"], 1)
+        meetings = {"component": "meetings", "type": "recipe.barrier", "mount": "/meetings"}
+        for target in ("barriers", "locks", "barriers?path=/meetings/a"):
+            self.assertEqual(typed("barrier").get(f"/recipes/{target}").ok().json, meetings)
+        self.assertEqual(typed("barrier").get("/recipes/barriers?path=/meetingsx/a").outcome,
+                         (400, "bad_path"))
+        self.assertEqual(typed("none").get("/recipes/meetings").ok().json, meetings)
+        self.assertEqual(typed("none").call("none", "put").outcome, (404, "unknown_recipe"))
+
+    def test_a_nack_backs_off_unless_it_has_a_delay(self):
+        for index, (delay, waits) in enumerate((({}, True), ({"delay_ms": -1}, True),
+                                                ({"delay_ms": 0}, False))):
+            def call(method, queue=f"nack-{index}", **parameters):
+                return self.api.call("queues", method, queue=queue, **parameters).ok().json
+
+            call("put", data="x")
+            for _ in range(8):  # The eighth delivery backs off for two minutes.
+                message, = call("take")["messages"]
+                last = message["deliveries"] == 8
+                call("nack", receipt=message["receipt"], **(delay if last else {"delay_ms": 0}))
+            self.assertEqual(call("stats")["delayed"], int(waits), delay)
+
+    def test_a_repeated_take_keeps_its_place_in_line(self):
+        def waiting():
+            components = self.api.page("/status").json["components"]
+            return int(next(one["facts"]["api_waiting"] for one in components
+                            if one["name"] == "http"))
+
+        def start_take(count, headers):
+            call = self.api.start("POST", "/recipes/queues/take",
+                                  {"queue": "line", "wait_ms": 25_000}, headers)
+            self.addCleanup(call.close)
+            wait_until(lambda: waiting() == count, "the take to wait")
+            return call
+
+        wait_until(lambda: waiting() == 0, "the end of earlier calls")
+        later = start_take(1, {})
+        earlier = start_take(2, {"Troupe-Waited-Ms": "300000"})
+        for call, data in ((earlier, "a"), (later, "b")):
+            self.api.call("queues", "put", queue="line", data=data).ok()
+            self.assertEqual([each["data"] for each in Api.finish(call).ok().json["messages"]],
+                             [data])
+
     def test_acls_apply_to_calls(self):
         ann = self.api.as_user("ann:secret")
         ann.txn({"op": "create", "path": "/troupe", "if_absent": True},

@@ -227,7 +227,8 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                                 method.has_options || recipe.uses_retry_store ? request_id : 0,
                                 temporary_session,
                                 recipe.uses_retry_store ? std::optional{scope} : std::nullopt,
-                                is_repeated, recipe.uses_retry_store ? earlier_wait_ms(request) : 0},
+                                is_repeated,
+                                recipe.uses_retry_store ? earlier_wait_ms(request) : 0},
                 [owner = found->second, &schema, &method](const role::api::reply& reply) {
                   api_response response;
                   response.source = std::get<blob>(reply.value);

@@ -178,7 +178,8 @@ run_attempts read_run_attempts(const task_wish& options, workplace& at) {
 /// Reads the first pages of many logs in one call.
 class log_prefetcher {
 public:
-  /// Returns the first page of the log of `attempts.front()`, or nothing if the caller must read it.
+  /// Returns the first page of the log of `attempts.front()`, or nothing if the caller must read
+  /// it.
   std::optional<scheduler::log_page> first_page(std::span<const logged_attempt> attempts,
                                                 const task_wish& options, task_door& door) {
     const auto& wanted = attempts.front();
@@ -193,8 +194,9 @@ private:
   void fetch(std::span<const logged_attempt> attempts, const task_wish& options,
              task_door& door) try {
     constexpr std::size_t max_tasks = 100;
-    tasks::read_log request{options.on.job,          options.on.run, attempts.front().task,
-                            attempts.front().number, 0,              options.mount};
+    tasks::read_log request{
+        options.on.job, options.on.run, attempts.front().task, attempts.front().number, 0,
+        options.mount};
     for (const auto& other : attempts.subspan(1, std::min(attempts.size() - 1, max_tasks)))
       request.more_tasks.push_back(other.task);
     auto reply = door.call(request);
@@ -236,9 +238,9 @@ void print_run_logs(task_wish options, reconnector& sessions, task_door& door, w
       options.attempt = number;
       // With --follow, each read must be able to change to a new session.
       print_task_log(options, sessions, door, at,
-                     options.follow
-                         ? std::nullopt
-                         : prefetcher.first_page(std::span{run.attempts}.subspan(i), options, door));
+                     options.follow ? std::nullopt
+                                    : prefetcher.first_page(std::span{run.attempts}.subspan(i),
+                                                            options, door));
     }
     if (!goes_on()) break;
     std::this_thread::sleep_for(run_poll_interval);

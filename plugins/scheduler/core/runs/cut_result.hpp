@@ -6,8 +6,8 @@
 
 namespace scheduler {
 
-/// Returns the reason in the last line of a cut result, or "" for a whole one. The libraries of 0.8.0
-/// look for the same line, so its form cannot change.
+/// Returns the reason in the last line of a cut result, or "" for a whole one. The libraries of
+/// 0.8.0 look for the same line, so its form cannot change.
 constexpr std::string_view cut_reason(std::string_view result) {
   constexpr std::string_view prefix = "\n[troupe: this result is cut: ", suffix = "]\n";
   if (!result.ends_with(suffix)) return {};

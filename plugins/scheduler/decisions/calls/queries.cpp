@@ -349,7 +349,8 @@ std::optional<run_facts> read_run(book& with, const std::string& folder, const s
 }
 
 run_page list_runs(book& with, const run_query& query) {
-  if (!query.job.empty() && !with.tree().node(with.paths().job(query.job))) refuse_missing_job(query.job);
+  if (!query.job.empty() && !with.tree().node(with.paths().job(query.job)))
+    refuse_missing_job(query.job);
   if (query.backlog) return list_runs_in_backlog(with, query);
   if (!query.newest_first) return lister{with, query}.list();
   if (query.job.empty())

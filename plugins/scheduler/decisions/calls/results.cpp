@@ -75,11 +75,10 @@ public:
     if (!details.fanned_out) return whole_result(task_, record);
     item_count_ = record.items;
     if (query_.items) return std::nullopt;
-    return no_result(task_,
-                     troupe::formatted("task {} of {} is fanned out; call `{}`, or name an item "
-                                       "such as {}~0",
-                                       task_, title(), query_.upstream ? "results_of" : "results",
-                                       task_));
+    return no_result(task_, troupe::formatted(
+                                "task {} of {} is fanned out; call `{}`, or name an item "
+                                "such as {}~0",
+                                task_, title(), query_.upstream ? "results_of" : "results", task_));
   }
 
   /// An item can fail after its fan-out was marked as succeeded or skipped.
@@ -184,7 +183,8 @@ private:
     const auto error = error_of_dead_task(*dead);
     return {.code = result_code::run_failed,
             .task = dead->name,
-            .message = troupe::formatted("task {} of {} has failed: {}", dead->name, title(), error),
+            .message =
+                troupe::formatted("task {} of {} has failed: {}", dead->name, title(), error),
             .error = error};
   }
 

@@ -169,8 +169,12 @@ problem decode(api::Error::Reader from) {
             from.hasMessage()
                 ? text_of(from.getMessage())
                 : "the request may or may not have taken effect; check before you repeat it"};
-  return {static_cast<fault>(from.getCode()), text_of(from.getPath()), from.getLimit(),
-          from.getSize(), text_of(from.getMessage()), text_of(from.getRecipeCode())};
+  return {static_cast<fault>(from.getCode()),
+          text_of(from.getPath()),
+          from.getLimit(),
+          from.getSize(),
+          text_of(from.getMessage()),
+          text_of(from.getRecipeCode())};
 }
 
 stat decode(api::Stat::Reader from) { return stat_of(from); }

@@ -85,11 +85,9 @@ public:
   /// @param request_id identifies the call within its session, so that a retry is safe. Not zero.
   /// @param is_retry an earlier attempt got no response, and may still arrive.
   /// @param calling_job the job of the task that makes the call, for `$jsonSetByTask`; or empty.
-  [[nodiscard]] result<encoded_params, json_error> encode(const json_method& method,
-                                                          std::string_view json,
-                                                          std::uint64_t request_id,
-                                                          bool is_retry = false,
-                                                          std::string_view calling_job = {}) const;
+  [[nodiscard]] result<encoded_params, json_error>
+  encode(const json_method& method, std::string_view json, std::uint64_t request_id,
+         bool is_retry = false, std::string_view calling_job = {}) const;
   /// Turns the results of a call into a JSON object. Capabilities are left out.
   [[nodiscard]] result<std::string, json_error> decode(const json_method& method,
                                                        const blob& results) const;

@@ -34,8 +34,9 @@ call_error to_call_error(const caf::error& error) {
   if (error == caf::sec::runtime_error) {
     const auto& context = error.context();
     using text = std::string;
-    const bool has_recipe_code = context.match_elements<text, text, text, std::uint16_t,
-                                                        std::uint64_t, std::uint64_t, text>();
+    const bool has_recipe_code =
+        context
+            .match_elements<text, text, text, std::uint16_t, std::uint64_t, std::uint64_t, text>();
     if (has_recipe_code ||
         context.match_elements<text, text, text, std::uint16_t, std::uint64_t, std::uint64_t>()) {
       return {.kind = static_cast<client::fault>(context.get_as<std::uint16_t>(3)),

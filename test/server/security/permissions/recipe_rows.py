@@ -329,7 +329,7 @@ def tasks():
         (READ,       run("read_log", task="t")),
         (READ,       run("describe_run")),
         (READ,       run("list_tasks")),
-        (READ,       job("read_results", runs=["k-first"], task="t")),
+        (READ,       job("read_results", runs=["k-first"], task="t", upstream=True)),
         (READ,       run("describe_task", task="t")),
         (READ,       job("describe_job")),
         (READ,       job("check_backfill", **period)),

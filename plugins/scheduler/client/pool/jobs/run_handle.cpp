@@ -70,8 +70,7 @@ public:
       if (end && (*end)->announced.summary) return *std::move(end);
       const auto found = describe();
       if (!found) return found.error();
-      if (found->summary->state != state::active)
-        return run_end{{.summary = found->summary}};
+      if (found->summary->state != state::active) return run_end{{.summary = found->summary}};
       if (is_late()) {
         const auto& reason = found->waiting;
         return timed_out(reason.empty() ? "the run is active" : "the run is waiting: " + reason);
