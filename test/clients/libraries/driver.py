@@ -21,7 +21,8 @@ from support.curator import curator_installed
 from support.secure import environment
 
 DRIVERS = pathlib.Path(__file__).resolve().parent / "drivers"
-LANGUAGES = ("python", "aio", "java", "go")
+LANGUAGES = ("python", "aio", "java", "go", "node")
+NODE_TOOLS = servers.ROOT / "runtime/client/node/node_modules/.bin"
 DEADLINE_S = 60
 BUILD_DEADLINE_S = 600
 
@@ -38,6 +39,8 @@ def _missing_tools(language):
         return []  # CMake builds this driver.
     if language == "curator":
         return [] if curator_installed() else ["libcurator-recipes-java"]
+    if language == "node":
+        return [] if (NODE_TOOLS / "tsc").exists() else ["runtime/client/node/node_modules"]
     if language in ("python", "aio"):
         return [f"python3-{name}" for name in ("pip", "setuptools", "wheel")
                 if not importlib.util.find_spec(name)]

@@ -9,7 +9,7 @@ import dataclasses
 from scenario import LONG_VISIBILITY_MS, wait_until
 
 WAIT_MS = 25_000
-HTTP = ("python", "aio", "java", "go")
+HTTP = ("python", "aio", "java", "go", "node")
 NATIVE = ("cpp", "cpp-leases", "command")
 
 
@@ -183,6 +183,6 @@ CALLS = (
     Call("partitions", Partition, (*HTTP, "cpp", "command")),
     Call("take", Message, HTTP, fields={"release_with_session": True, "wait_ms": 300_000}),
     Call("consume", Message, HTTP, "message"),
-    Call("subscribe", TopicGroup, ("python", "java", "go"), "record"),
+    Call("subscribe", TopicGroup, ("python", "java", "go", "node"), "record"),
     Call("enter", Generation, ("python",)),
 )

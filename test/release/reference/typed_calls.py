@@ -7,7 +7,7 @@ import urllib.request
 from support import ports, servers
 
 sys.path.insert(0, str(servers.ROOT / "runtime/client/python"))
-from troupe.generate import _go, _java, _model, _python  # noqa: E402
+from troupe.generate import _go, _java, _model, _python, _typescript  # noqa: E402
 
 
 def files() -> dict[str, str]:
@@ -21,6 +21,7 @@ def files() -> dict[str, str]:
     components = _model.read_components(document, with_server=True)
     folders = {"go/api": _go.files(components, None),
                "java/src/main/java/troupe/api": _java.files(components, None),
+               "node/src/api": _typescript.files(components, is_library=True),
                "python/troupe/api": _python.files(components)}
     return {f"runtime/client/{folder}/{name}": text
             for folder, sources in folders.items() for name, text in sources.items()}

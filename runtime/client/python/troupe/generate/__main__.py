@@ -9,7 +9,7 @@ import urllib.request
 from pathlib import Path
 from typing import Any
 
-from . import _go, _java, _python
+from . import _go, _java, _python, _typescript
 from ._model import DocumentError, read_components
 from ._text import MARKER
 
@@ -25,7 +25,8 @@ def parse_arguments() -> argparse.Namespace:
         description="Generates typed calls for the recipes of a Troupe server.")
     parser.add_argument("source", metavar="URL|FILE",
                         help=f"a server's HTTP address, or a saved copy of its {DOCUMENT_ROUTE}")
-    parser.add_argument("--language", required=True, choices=("go", "java", "python"))
+    parser.add_argument("--language", required=True,
+                        choices=("go", "java", "python", "typescript"))
     parser.add_argument("--output", required=True, type=Path, metavar="DIR",
                         help="the directory that gets one file for each component")
     parser.add_argument("--package", help="the package of the files; required for Go and Java")
@@ -34,7 +35,7 @@ def parse_arguments() -> argparse.Namespace:
     arguments = parser.parse_args()
     pattern = PACKAGE_NAMES.get(arguments.language)
     if pattern is None and arguments.package is not None:
-        parser.error("Python takes its package from the directory; remove --package")
+        parser.error(f"{arguments.language} takes its package from the directory; remove --package")
     if pattern and not re.fullmatch(pattern, arguments.package or "", re.ASCII):
         parser.error(f"{arguments.language} needs a valid --package, such as `--package calls`")
     return arguments
@@ -69,6 +70,8 @@ def main() -> None:
         components = read_components(load(arguments.source), arguments.component)
         if arguments.language == "python":
             files = _python.files(components)
+        elif arguments.language == "typescript":
+            files = _typescript.files(components)
         else:
             files = (_go if arguments.language == "go" else _java).files(components,
                                                                          arguments.package)

@@ -1,0 +1,22 @@
+// The typed calls of the shipped recipes, and the code on which generated calls rest.
+export * from "./call.ts";
+export { Config } from "./config_gen.ts";
+export type * as config from "./config_gen.ts";
+export { Groups } from "./groups_gen.ts";
+export type * as groups from "./groups_gen.ts";
+export { Locks } from "./locks_gen.ts";
+export type * as locks from "./locks_gen.ts";
+export { Queues } from "./queues_gen.ts";
+export type * as queues from "./queues_gen.ts";
+export { Server } from "./server_gen.ts";
+export type * as server from "./server_gen.ts";
+export { Services } from "./services_gen.ts";
+export type * as services from "./services_gen.ts";
+export { Sync } from "./sync_gen.ts";
+export type * as sync from "./sync_gen.ts";
+export { Tasks } from "./tasks_gen.ts";
+export type * as tasks from "./tasks_gen.ts";
+export { Topics } from "./topics_gen.ts";
+export type * as topics from "./topics_gen.ts";
+export { Triggers } from "./triggers_gen.ts";
+export type * as triggers from "./triggers_gen.ts";

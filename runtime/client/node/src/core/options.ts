@@ -1,0 +1,28 @@
+import type { SecureContextOptions } from "node:tls";
+import type { Duration } from "./time.ts";
+
+export interface ConnectOptions {
+  /** The members' HTTP addresses, as a list or separated by commas; by default 127.0.0.1:2180. */
+  servers?: string | readonly string[];
+  /** With it, all servers use https. Without `ca`, https trusts TROUPE_TLS_CA or the system. */
+  tls?: SecureContextOptions;
+  /** Without a login, TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE supplies the token. */
+  token?: string;
+  /** It is read again when the server rejects its token. */
+  tokenFile?: string;
+  /** A digest identity. */
+  user?: string;
+  password?: string;
+  /** By default 10 s. A stated one above the server's maximum is refused. */
+  sessionTimeout?: Duration;
+  /** For the attempts of one call, beside its wait; by default 10 s. */
+  timeout?: Duration;
+  /** For the reconnection of a long-running call; by default unlimited. */
+  maxOutage?: Duration;
+  /** Makes `connect` wait through an outage, instead of failing after `timeout`. */
+  waitForServer?: boolean;
+  /** Receives warnings; by default `console.warn`. */
+  log?: (message: string) => void;
+  /** Limits only the connecting. */
+  signal?: AbortSignal;
+}
