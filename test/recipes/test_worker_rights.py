@@ -138,5 +138,15 @@ class Secrets(TeamCase):
             self.assertEqual((done.stdout, done.stderr), ("split *** größe hun", "whole ***\n"))
 
 
+class TeamNames(TeamCase):
+
+    def test_the_error_says_how_the_teams_names_begin(self):
+        with troupe.connect(f"https://{self.server.address('http')}", token=self.token,
+                            tls_ca=self.home / "keys/ca.pem") as client:
+            job = client.job("packing")
+            for call in (job.start, job.define, client.queue("mail").stats):
+                self.assertRaisesRegex(troupe.NoAuth, "a name that begins with `billing-`", call)
+
+
 if __name__ == "__main__":
     main()

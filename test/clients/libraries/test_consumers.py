@@ -199,24 +199,21 @@ class Consumers(ConsumerCase):
             consumer.stop()
         self.play(scenario)
 
-    def test_the_retry_delay_doubles_unless_the_caller_sets_it(self):
-        def delay_ms(driver, name, deliveries, **options):
-            queue = self.client.queue(name)
-            queue.put("failing")
-            for _ in range(deliveries - 1):
-                queue.take().nack()
+    def test_the_server_chooses_the_retry_delay_unless_the_caller_sets_it(self):
+        def delays(driver, name, **options):
+            self.client.queue(name).put("failing")
             consumer = self.consume(driver, name, **options)
             self.expect_started(consumer, "failing")
             consumer.send("stop").result()
             consumer.finish(fail=True)
             consumer.result()
-            return int(re.search(rb'"delay_ms": ?(\d+)', self.sent(driver))[1])
+            self.assertIn(b"/nack ", self.sent(driver))
+            return re.findall(rb'"delay_ms": ?(-?\d+)', self.sent(driver))
 
         def scenario(driver, name):
-            for deliveries, base_ms in ((1, 1000), (3, 4000), (12, 240_000)):
-                self.assertIn(delay_ms(driver, f"{name}-{deliveries}", deliveries),
-                              range(base_ms, base_ms * 5 // 4 + 1))
-            self.assertEqual(delay_ms(driver, name, 3, retry_delay_ms=1000), 1000)
+            self.assertEqual(delays(driver, f"{name}-default"), [])
+            self.assertEqual(delays(driver, f"{name}-zero", retry_delay_ms=0), [b"0"])
+            self.assertEqual(delays(driver, name, retry_delay_ms=1000), [b"1000"])
         self.play(scenario)
 
     def test_no_refusal_of_a_take_with_acks_ends_the_consumer(self):

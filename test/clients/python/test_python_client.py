@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """The Python package against one server: the tree, watches, locks, sessions and recipes."""
 
+import importlib
 import itertools
 import re
 import signal
@@ -122,12 +123,13 @@ class PythonClient(PythonCase):
         expect("POST sessions")
         client.create("/counted/a", parents=True)
         client.put("/counted/a", "b")
+        client.set("/counted/a", "c", version=1)
         client.get("/counted/a")
         client.children("/counted")
         client.delete("/counted/a")
-        expect("POST txn", "PUT tree/counted/a", "GET tree/counted/a", "GET tree/counted",
+        expect("POST txn", *["PUT tree/counted/a"] * 2, "GET tree/counted/a", "GET tree/counted",
                "POST txn")
-        for lookup in (["GET recipes"], []):
+        for lookup in (["GET recipes/locks"], []):
             with client.lock("counted"):
                 self.client.exists("/")  # A watch would have the time to begin.
             expect(*lookup, "POST recipes/locks/acquire", "POST recipes/locks/release")
@@ -135,11 +137,39 @@ class PythonClient(PythonCase):
             self.client.exists("/")
         expect("POST recipes/locks/acquire_permits", "POST recipes/locks/release_permits")
         client.queue("counted").put_many(["a", "b", "c"])
-        expect("GET recipes", "POST recipes/queues/put")
+        expect("POST recipes/queues/put")
         client.queue("counted").consume(handle, stop=stop, visibility=600)
         expect(*["POST recipes/queues/take"] * 3, "POST recipes/queues/ack")
         client.close()
         expect("DELETE sessions")
+
+    def test_a_waiting_take_keeps_its_place_in_line(self):
+        proxy = self.proxy()
+        queue, proxy.requests = self.connect(proxy.url).queue("line"), []
+        self.assertIsNone(queue.take(wait=1.5))
+        self.assertEqual(b"".join(proxy.requests).count(b"/take "), 1)
+        self.assertNotIn(b"Troupe-Waited-Ms", b"".join(proxy.requests))
+        with mock.patch.object(troupe._core.queues, "MAX_WAIT_MS", 10):
+            taker = Worker(lambda: queue.take(wait=None))
+            wait_until(lambda: b"Troupe-Waited-Ms" in b"".join(proxy.requests), "a second call",
+                       DEADLINE_S)
+            self.client.queue("line").put("a")
+            self.assertEqual(taker.finish().data, b"a")
+
+    def test_a_pick_reads_no_instance_until_the_list_changes(self):
+        class Counted(troupe.Instance):
+            def __getattribute__(self, name):
+                reads.append(name)
+                return super().__getattribute__(name)
+
+        reads, picker = [], importlib.import_module("troupe._picker").Picker()
+        for number in range(1000):
+            picker.set(Counted(str(number), "", 80, 1 + number % 3, "z", ("t",), 0, "available"))
+        for strategy in ("hash", "weighted", "round_robin", "least_loaded"):
+            picker.pick(strategy, "first", "z", "t", "", 0, [])
+            reads.clear()
+            picker.pick(strategy, "second", "z", "t", "", 0, [])
+            self.assertLess(len(reads), 10)
 
     def test_addresses(self):
         closed = f"127.0.0.1:{free_port()}"

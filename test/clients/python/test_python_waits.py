@@ -79,7 +79,7 @@ class Waits(JobCase):
             async with aio.connect(self.relay.url) as client:
                 job = client.job(self.name)
                 slow = await asyncio.gather(*(job.start(delay=3600) for _ in range(1200)))
-                self.assertEqual(b"".join(self.relay.requests).count(b"GET /v1/recipes "), 1)
+                self.assertNotIn(b"GET /v1/recipes", b"".join(self.relay.requests))
                 waits = [asyncio.create_task(run.wait()) for run in slow]
                 # Two concurrent calls add these runs. An end from each proves their arrival.
                 await (await job.start()).wait()

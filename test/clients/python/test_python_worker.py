@@ -136,9 +136,35 @@ class PythonWorker(PythonCase):
                          ['{"größe": [1, null]}', '{"id": 1}'])
         self.assertIn("set is not JSON serializable", self.task("set")["error"])
 
+    def test_a_uuid_a_decimal_and_a_date_become_text(self):
+        values = [uuid.UUID(int=1), decimal.Decimal("1.10"), datetime.date(2027, 1, 2),
+                  datetime.datetime(2027, 1, 2, 3, tzinfo=datetime.timezone.utc)]
+        texts = [str(values[0]), "1.10", "2027-01-02", "2027-01-02T03:00:00+00:00"]
+        self.start(lambda task: [task.json(), values], [{"name": "only"}])
+        self.assertEqual(self.client.job(self.job).start(values).json(timeout=DEADLINE_S),
+                         [texts, texts])
+
+    def test_waiting_handlers_share_a_timer_and_their_calls(self):
+        def work(task):
+            waiting.append(task)
+            print("waiting")
+            task.cancelled.wait(DEADLINE_S)
+        proxy, waiting, slots = self.proxy(), [], 300
+        self.client, proxy.requests = self.connect(proxy.url), []
+        threads = threading.active_count()
+        self.start(work, [{"name": "t", "shards": slots}], slots=slots)
+        wait_until(lambda: b"".join(proxy.requests).count(b'"offset"') >= slots, "all logs",
+                   DEADLINE_S, poll_s=0.1)
+        self.assertLess(sum(thread.name.startswith("troupe-") for thread in threading.enumerate()),
+                        threads + slots + 10)
+        self.assertLess(b"".join(proxy.requests).count(b"/append_logs "), slots / 4)
+        wait_until(lambda: b'"cursor"' in b"".join(proxy.requests), "a poll of changes",
+                   DEADLINE_S, poll_s=0.1)
+        self.client.job(self.job).run("1").delete()
+        wait_until(lambda: all(task.cancelled for task in waiting), "all cancellations", DEADLINE_S)
+
     def test_a_value_that_json_lacks_fails_its_task_once(self):
-        values = {"datetime": datetime.datetime(2027, 1, 1), "Decimal": decimal.Decimal(1),
-                  "UUID": uuid.uuid4(), "float": float("nan"), "complex": 1j}
+        values = {"timedelta": datetime.timedelta(1), "float": float("nan"), "complex": 1j}
         attempts = []
 
         def work(task):

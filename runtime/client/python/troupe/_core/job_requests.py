@@ -107,7 +107,7 @@ def option_fields(*, priority: int | None, delay: Duration | None, at: datetime.
     fields: Json = {}
     if priority is not None:
         fields["priority"] = checked_priority(priority)
-    if delay is not None and at is not None:
+    if delay is not None and at is not None:  # The server would not see a delay of zero.
         raise _invalid("a run can have a delay or a start time, but not both")
     # A negative delay is the rest of a time that has passed.
     if delay is not None and (delay_ms := duration_ms(max(_seconds(delay, "delay"), 0), "delay")):
@@ -140,6 +140,10 @@ def definition(name: str, max_active: int, backlog: int, max_attempts: int | Non
     """Every library must build the same job, or their programs would replace each other's."""
     task: Json = {f"{key}_ms": duration_ms(value, key)
                   for key, value in durations.items() if value is not None}
+    if task.get("backoff_ms", 0) > task.get("max_backoff_ms", math.inf):
+        # The server cannot tell a max_backoff of a minute from its default.
+        raise _invalid(f"job {name} has a max_backoff below its backoff, which would cut every "
+                       "wait; raise max_backoff")
     for key in ("timeout", "total_timeout"):
         if task.get(f"{key}_ms") == 0:  # The server reads zero as `no limit`.
             raise _invalid(f"the {key} of job {name} must be positive; pass None for no limit")

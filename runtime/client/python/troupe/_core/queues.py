@@ -2,6 +2,7 @@
 
 import contextlib
 import dataclasses
+import time
 from collections.abc import Callable, Iterable
 
 from .._errors import Error, OutcomeUnknown
@@ -122,23 +123,23 @@ class Queue:
         check_visibility(visibility)
         request = {"max": count, "visibility_ms": milliseconds(visibility),
                    "release_with_session": release_with_session}
-        for wait_ms in polls(wait, MAX_WAIT_MS / 1000):  # Each call begins at the end of the line.
+        began, waited_ms = time.monotonic(), 0
+        for wait_ms in polls(wait, MAX_WAIT_MS / 1000):
             session, key = await self._sessions.shared(), unique_key()
             terms = (self._component, self.name, session, visibility, release_with_session)
             if left := [entry for entry in self._unclaimed if entry.terms == terms][:count]:
                 self._unclaimed[:] = [entry for entry in self._unclaimed if entry not in left]
                 return [entry.message for entry in left]
             try:
-                if messages := await self._take(session, request, wait_ms, key):
-                    return messages
+                results = await self._call.in_session(
+                    session, "take", request | {"wait_ms": wait_ms}, key, waited_ms)
             except self._port.cancelled_errors:
                 await self._port.clean_up(self._recover(session, request, key, terms))
                 raise
+            if results["messages"]:
+                return [Message(self._call, fields) for fields in results["messages"]]
+            waited_ms = milliseconds(time.monotonic() - began)
         return []
-
-    async def _take(self, session: Session, request: Json, wait_ms: int, key: str) -> list[Message]:
-        results = await self._call.in_session(session, "take", request | {"wait_ms": wait_ms}, key)
-        return [Message(self._call, fields) for fields in results["messages"]]
 
     async def _recover(self, session: Session, request: Json, key: str,
                        terms: tuple[object, ...]) -> None:

@@ -36,6 +36,8 @@ POLL_MS = 1000
 # While all slots are taken, a poll can only bring a cancellation, so a short task needs no poll.
 FULL_PAUSE_S = 0.05
 STOP_WAIT_S = 5
+# A poll of changes can name a removed task before a report's reply has brought that task.
+FULL_POLL_INTERVAL_S = 10
 
 _Key = tuple[str, int, str]
 
@@ -64,25 +66,34 @@ class _Attempts:
         self._withdrawn: list[Attempt] = []  # They may still owe their final report.
         self._polled = 0  # The number of new assignments that polls have brought.
         self._is_inbox_final = False  # It was read after the scheduler had learnt of the drain.
+        self._cursor = ""  # A large inbox has one. It lets the next poll read only the changes.
+        self._full_poll: tuple[Session | None, float] = None, 0  # The last one's session and time.
 
     async def poll(self, is_draining: bool) -> None:
         """Waits for a change of the assignments, and starts or cancels attempts to match."""
         session = await self._registration.renew(is_draining, self._offer)
         self._give_back_surplus()
-        known = self._snapshot().keys()
+        known, cursor = self._snapshot().keys(), self._take_cursor(session, is_draining)
         is_busy = (bool(known) or self._slots.has_lingering
                    or self._registration.offer != Offer(self._slots.count))
+        held: Json = {"cursor": cursor} if cursor else {"known": [name for name, _, _ in known]}
         with idling(lambda: is_busy or self._runner.is_stopping or self._registration.has_new_load):
-            inbox = (await self._registration.call_in(
-                session, "poll", known=[name for name, _, _ in known],
-                wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0))["assignments"]
-        current = {_key_of(assignment): assignment for assignment in inbox}
+            reply = await self._registration.call_in(
+                session, "poll", **held,
+                wait_ms=POLL_MS if is_draining == self._is_inbox_final else 0)
+        current = {_key_of(assignment): assignment for assignment in reply["assignments"]}
+        changed = {*reply.get("removed", ()), *(name for name, _, _ in current)}
         # The next poll delivers these, because its `known` lacks them.
         undelivered = {key for key in current.keys() - known if current[key].get("brief")}
         self._is_inbox_final = is_draining and not undelivered
         with self._mutex():
-            for key in known - current.keys():  # The poll may be older than any other attempt.
-                self._withdraw(key)
+            outdated = [key for key in self._attempts
+                        if (not cursor or key[0] in changed) and key not in current]
+            for key in outdated:
+                if key in known:  # The poll may be older than any other attempt.
+                    self._withdraw(key)
+            if not undelivered and not (cursor and self._attempts.keys() & outdated):
+                self._cursor = reply.get("cursor", "")
             for key, assignment in current.items():
                 if key not in known and key not in undelivered:
                     self._polled += key not in self._attempts
@@ -93,6 +104,16 @@ class _Attempts:
             self._has_room.clear()
         if is_full and current.keys() - known:
             await self._registration.port.wait(self._has_room, FULL_PAUSE_S)
+
+    def _take_cursor(self, session: Session, is_draining: bool) -> str:
+        """Returns "" if the poll must read the whole inbox. Only a reply brings a new cursor."""
+        cursor, self._cursor = self._cursor, ""
+        last_session, last_time = self._full_poll
+        if (cursor and session is last_session and not is_draining
+                and time.monotonic() < last_time + FULL_POLL_INTERVAL_S):
+            return cursor
+        self._full_poll = session, time.monotonic()
+        return ""
 
     def _offer(self) -> Offer:
         """Overdue outcomes come first, or the scheduler might assign their tasks again."""
