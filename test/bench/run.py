@@ -31,6 +31,7 @@ from runner.http_api import HTTP_API
 from runner.idle_workers import IDLE_WORKERS
 from runner.instructions import INSTRUCTIONS
 from runner.jetstream import JETSTREAM
+from runner.libraries import CLIENT_LIBRARIES
 from runner.log_restart import LOG_RESTART
 from runner.migration import MIGRATION
 from runner.native import NATIVE
@@ -61,6 +62,7 @@ SINGLE |= MIGRATION | BACKUP | INSTRUCTIONS | EPHEMERALS | ENVELOPE | NEIGHBOURS
 SINGLE |= DISTANT_JOIN | ONE_SLOT | RUN_CROWD | THREADS | CYCLES | PYTHON_JOBS
 SINGLE |= USAGE | BACKLOG | TURNS | WAITING | BULK_JOBS | CLIENT_START | DISPATCH
 SINGLE |= ACCESS_CONTROL | IDLE_WORKERS | LOG_RESTART | PEER_DELAY | FAILOVER | FIXED_RATE
+SINGLE |= CLIENT_LIBRARIES
 SINGLE |= UNDO | EMBEDDED | TASK_LOGS | JETSTREAM | SCHEDULER | QUEUE_CONSUMERS | TASK_CROWD
 TAKES_BASELINE = {*COMPARABLE, *LOG_RESTART, *ONE_SLOT, *CYCLES, *PEER_DELAY, "http",
                   "path-instructions", *WAITING}
@@ -83,6 +85,7 @@ def arguments():
                "`http` compares the HTTP API with etcd's JSON gateway; `queue` compares work "
                "queues with ZooKeeper's queue recipe and Redis Streams; `jetstream` compares "
                "queues and topics with NATS JetStream and Redis Streams, also in batches of 100; "
+               "`libraries` runs each library's worker, consumers and lock cycle; "
                "`consumers` runs each library's queue consumer; `queue-instructions` counts what "
                "batches and those consumers cost the server; `pick` and "
                "`service-watchers` measure service discovery; `tls` and `encryption` measure "

@@ -33,6 +33,7 @@ from runner.failover import failover
 from runner.fixed_rate import fixed_rate
 from runner.idle_workers import idle_workers
 from runner.jetstream import jetstream
+from runner.libraries import libraries
 from runner.log_restart import restart_log
 from runner.neighbours import NEIGHBOURS
 from runner.noise import sampled
@@ -256,6 +257,12 @@ def test_consumers(folder):
         consumers.fill(server, 3)
         expect_refusal("has not acknowledged every message",
                        lambda: consumers.Consumer("queue consume", 10, []).run(server, 2))
+
+
+def test_libraries(folder):
+    """Every library completes each of its loads, and reads the right results."""
+    figures = libraries(folder, Tiny(), ["troupe"])
+    expect(len(figures) == 94 and all(one["value"] > 0 for one in figures), f"figures: {figures}")
 
 
 def test_jetstream(folder):

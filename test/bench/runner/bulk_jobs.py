@@ -1,8 +1,6 @@
 """Runs that are submitted in bulk and then executed, beside BullMQ on Redis.
 
-The programs in ../job_programs take the arguments HOST:PORT ROLE COUNT. `submit` starts COUNT runs
-with keys and 100 bytes of parameters, and prints the seconds that this took. `work` executes them
-with 256 slots, and ends; for Troupe, pool_worker.cpp does that. `check` reads a sample of results.
+programs.py describes the roles `submit`, `work` and `check`, which BullMQ's program has too.
 """
 
 import json
@@ -15,17 +13,18 @@ from collections.abc import Mapping, Sequence
 from support.api import Api
 from support.servers import ROOT, wait_until
 
-from .consumers import log_bytes, output_of, python_command
+from .consumers import log_bytes
 from .http_api import Figures
 from .noise import at_most, ratio_at_least, ratio_at_most, sampled
 from .paired import Timing
-from .python_jobs import PROGRAMS
+from .programs import LIBRARIES, SOURCES, output_of, python_program
 from .queues import QueueTroupe, Redis
 from .servers import BenchError, binary
 from .single import figure
 from .turns import await_archive, await_scheduler
 
 NODE_MODULES = ROOT / "build/bullmq/node_modules"
+SLOTS = 256
 MAX_CHANGES = 6.5
 MAX_LOG_BYTES = 600
 UNITS = {"submitting": "s", "server time to start a run": "µs", "server time per run": "µs",
@@ -43,15 +42,24 @@ def server_seconds(pid: int) -> float:
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
+def require_bullmq() -> None:
+    if not (NODE_MODULES / "bullmq").is_dir():
+        raise BenchError("BullMQ is not installed; `./dev bench bullmq` installs it with npm, and "
+                         "--only troupe leaves it out")
+
+
+def bullmq_program(redis: Redis) -> list[object]:
+    return ["env", f"NODE_PATH={NODE_MODULES}", "node", SOURCES / "bullmq_bulk.js",
+            f"127.0.0.1:{redis.port}"]
+
+
 def programs_for(server: QueueTroupe | Redis) -> tuple[Sequence[object], Sequence[object]]:
-    """Returns the program that takes a role, and the worker, once the server is ready for them."""
+    """Returns the program that submits and checks, and the worker, once the server is ready."""
     if isinstance(server, QueueTroupe):
         wait_until(Api(server.http_port).serves, "the HTTP API")
-        return ([*python_command(), PROGRAMS / "troupe_bulk.py", f"127.0.0.1:{server.http_port}"],
+        return ([*python_program(LIBRARIES / "python", "Python"), f"127.0.0.1:{server.http_port}"],
                 [binary("task_pool_bench"), f"127.0.0.1:{server.native_port}"])
-    program = ["env", f"NODE_PATH={NODE_MODULES}", "node", PROGRAMS / "bullmq_bulk.js",
-               f"127.0.0.1:{server.port}"]
-    return program, [*program, "work"]
+    return bullmq_program(server), bullmq_program(server)
 
 
 def archiving_time(server: QueueTroupe, count: int) -> float:
@@ -70,7 +78,7 @@ def znode_changes(folder: pathlib.Path, count: int) -> float:
     with QueueTroupe(folder) as server:
         program, worker = programs_for(server)
         output_of([*program, "submit", count])
-        output_of([*worker, count])
+        output_of([*worker, "work", count, SLOTS])
         server.stop()
         command = [server.program, "inspect", str(server.data_dir), "--transactions", "--json"]
         with subprocess.Popen(command, stdout=subprocess.PIPE) as log:
@@ -91,7 +99,7 @@ def measure(server: QueueTroupe | Redis, count: int) -> Reading:
     if isinstance(server, QueueTroupe):
         reading["log bytes"] = log_bytes(server) / count
     began = time.monotonic()
-    output_of([*worker, count])
+    output_of([*worker, "work", count, SLOTS])
     reading |= {"runs executed": count / (time.monotonic() - began),
                 "server time per run": (server_seconds(server.pid) - idle) / count * 1e6,
                 "memory per finished run": (server.resident_kib() - empty) * 1024 / count}
@@ -104,9 +112,8 @@ def measure(server: QueueTroupe | Redis, count: int) -> Reading:
 def bullmq(folder: pathlib.Path, timing: Timing, kinds: list[str], count: int = 100_000) -> Figures:
     """Runs are submitted in bulk and then executed, beside BullMQ on Redis."""
     names = ["troupe"] if kinds == ["troupe"] else ["troupe", "bullmq"]
-    if "bullmq" in names and not (NODE_MODULES / "bullmq").is_dir():
-        raise BenchError("BullMQ is not installed; `./dev bench bullmq` installs it with npm, and "
-                         "--only troupe leaves it out")
+    if "bullmq" in names:
+        require_bullmq()
     readings: dict[str, list[Reading]] = {name: [] for name in names}
     for _ in range(timing.rounds):
         for name in names:

@@ -1,10 +1,4 @@
-"""The queue consumers of the libraries: their rates, and what queues cost the server.
-
-The programs in ../consumers take the arguments HOST:PORT COUNT PREFETCH. Each handles COUNT
-messages of the queue `bench`, prints the seconds from the first to the last, and drains. Java's
-program leaves as many messages untimed as a fourth argument says. Python's also prints its
-processor seconds and its voluntary context switches.
-"""
+"""The queue consumers of the libraries: their rates, and what queues cost the server."""
 
 import dataclasses
 import itertools
@@ -12,11 +6,8 @@ import json
 import pathlib
 import re
 import resource
-import shutil
 import socket
 import statistics
-import subprocess
-import sys
 import time
 from collections.abc import Callable, Sequence
 
@@ -26,14 +17,11 @@ from .http_api import Connection, Figures, send
 from .instructions import CountedTroupe, counted
 from .noise import ratio_at_most, sampled
 from .paired import Timing
+from .programs import DEADLINE_S, LIBRARIES, build_program, output_of, python_program
 from .queues import QueueTroupe, call
 from .servers import BenchError, binary
 from .single import figure
 
-SOURCES = ROOT / "test/bench/consumers"
-LIBRARIES = ROOT / "runtime/client"
-JACKSON = ":".join(f"/usr/share/java/jackson-{name}.jar"
-                   for name in ("core", "databind", "annotations"))
 CONSUMERS = ("actor pool", "Go", "Java", "Python", "asyncio", "queue consume")
 PREFETCHES = (0, 10)
 # By prefetch: Java's untimed messages per message of a round. The JVM optimises a method after some
@@ -45,50 +33,9 @@ MAX_TIMES_EARLIER_PYTHON = 0.6
 MAX_PYTHON_SLEEPS = 4
 BATCH = 100
 MESSAGE = "x" * 100
-DEADLINE_S = 600
 MAX_BATCHED_INSTRUCTIONS = 90_000
 MAX_BATCHED_LOG_BYTES = 1200
 MAX_INSTRUCTIONS = {"Go, prefetch 10": 120_000}
-
-
-def output_of(command: Sequence[object], folder: pathlib.Path | None = None) -> str:
-    words = [str(word) for word in command]
-    try:
-        done = subprocess.run(words, cwd=folder, stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, timeout=DEADLINE_S, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise BenchError(f"{' '.join(words)}: {error}") from None
-    if done.returncode != 0:
-        raise BenchError(f"{' '.join(words)} failed: {done.stdout[-500:]}{done.stderr[-500:]}")
-    return done.stdout
-
-
-def build_program(name: str, folder: pathlib.Path) -> list[object]:
-    """Returns the command of a library's consumer, without its arguments."""
-    folder.mkdir(parents=True, exist_ok=True)
-    if name == "actor pool":
-        return [binary("pool_bench")]
-    if name == "Go":
-        module = "troupe.example/troupe"
-        (folder / "go.mod").write_text(f"module bench\ngo 1.19\nrequire {module} v0.0.0\n"
-                                       f'replace {module} => "{LIBRARIES / "go"}"\n')
-        shutil.copy(SOURCES / "main.go", folder)
-        output_of(["env", "GOPROXY=off", "GOTOOLCHAIN=local", "GOWORK=off", "go", "build",
-                   "-mod=mod", "-buildvcs=false", "-o", "consumer"], folder)
-        return [folder / "consumer"]
-    if name == "Java":
-        output_of(["javac", "-encoding", "UTF-8", "-cp", JACKSON, "-d", folder, "-sourcepath",
-                   LIBRARIES / "java/src/main/java", SOURCES / "BenchConsumer.java"])
-        return ["java", "-cp", f"{folder}:{JACKSON}", "BenchConsumer"]
-    return python_program(LIBRARIES / "python", name)
-
-
-def python_command(library: pathlib.Path = LIBRARIES / "python") -> list[object]:
-    return ["env", f"PYTHONPATH={library}", sys.executable, "-B"]
-
-
-def python_program(library: pathlib.Path, name: str) -> list[object]:
-    return [*python_command(library), SOURCES / "consumer.py", name]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -106,8 +53,8 @@ class Consumer:
         native = f"127.0.0.1:{server.native_port}"
         if self.program:
             address = native if self.name == "actor pool" else f"127.0.0.1:{server.http_port}"
-            seconds = float(output_of([*self.program, address, warm_up + count, self.prefetch,
-                                       *([warm_up] if warm_up else [])]).split()[0])
+            seconds = float(output_of([*self.program, address, "queue", warm_up + count,
+                                       self.prefetch, *([warm_up] if warm_up else [])]).split()[0])
         else:
             started = time.monotonic()
             output_of([binary("troupe"), "--server", native, "queue", "consume", "bench",
@@ -191,8 +138,8 @@ def python_cost(folder: pathlib.Path, timing: Timing, _kinds: list[str],
     def costs(library: pathlib.Path, name: str) -> tuple[float, float]:
         fill(server, count + 1)
         _, seconds, sleeps = map(float, output_of([*python_program(library, name),
-                                                   f"127.0.0.1:{server.http_port}", count + 1,
-                                                   0]).split())
+                                                   f"127.0.0.1:{server.http_port}", "queue",
+                                                   count + 1, 0]).split())
         require_empty(server, name)
         return 1e6 * seconds / count, sleeps / count
 

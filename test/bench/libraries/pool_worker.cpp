@@ -1,8 +1,9 @@
-// The worker for runner/bulk_jobs.py. A task's result is its number without the padding.
-#include <atomic>
+// The task pool; runner/programs.py describes the arguments.
+#include <chrono>
 #include <cstdint>
 #include <future>
 #include <iostream>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -16,17 +17,24 @@
 
 int main(int argc, char** argv) {
   namespace tasks = troupe::tasks;
-  constexpr std::uint32_t slots = 256;
-  if (argc != 3) {
-    std::cerr << "usage: task_pool_bench HOST:PORT COUNT\n";
+  using clock = std::chrono::steady_clock;
+  if (argc != 5) {
+    std::cerr << "usage: task_pool_bench HOST:PORT work COUNT SLOTS\n";
     return 2;
   }
-  const auto count = std::stoull(argv[2]);
-  std::atomic<std::uint64_t> handled = 0;
-  std::promise<void> finished;
+  const auto count = std::stoull(argv[3]);
+  const auto slots = static_cast<std::uint32_t>(std::stoul(argv[4]));
+  std::mutex mutex;  // For the next two variables.
+  std::uint64_t handled = 0;
+  clock::time_point started;
+  std::promise<std::chrono::duration<double>> measured;
   const auto worker = [&]() -> caf::behavior {
     return {[&](const tasks::work& task) {
-      if (++handled == count) finished.set_value();
+      {
+        const std::scoped_lock lock{mutex};
+        if (++handled == 1) started = clock::now();
+        if (handled == count) measured.set_value(clock::now() - started);
+      }
       return tasks::work_result{.output = std::to_string(std::stoull(task.parameters))};
     }};
   };
@@ -37,7 +45,7 @@ int main(int argc, char** argv) {
   const auto pool = tasks::spawn_pool(system, std::vector<std::string>{argv[1]},
                                       {.worker = "bench", .size = slots, .jobs = {"*"}},
                                       [&] { return system.spawn(worker); });
-  finished.get_future().wait();
+  std::cout << measured.get_future().get().count() << '\n';
   caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
   system.await_all_actors_done();
   return 0;

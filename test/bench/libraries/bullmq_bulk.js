@@ -1,15 +1,14 @@
-// usage: node bullmq_bulk.js HOST:PORT submit|work|check COUNT
+// usage: node bullmq_bulk.js HOST:PORT submit|work|check COUNT [SLOTS]
 //
-// runner/bulk_jobs.py describes the roles. BullMQ keeps completed jobs by default.
+// runner/programs.py describes the roles. BullMQ keeps completed jobs by default.
 "use strict";
 
 const { Queue, Worker } = require("bullmq");
 
 const BATCH = 1000;
-const SLOTS = 256;
 const SAMPLES = 100;
 
-const [address, role, countText] = process.argv.slice(2);
+const [address, role, countText, slots] = process.argv.slice(2);
 const [host, port] = address.split(":");
 const connection = { host, port: Number(port) };
 const count = Number(countText);
@@ -30,7 +29,7 @@ async function submit(queue) {
 }
 
 async function work() {
-  const worker = new Worker("bench", async (job) => Number(job.data), { connection, concurrency: SLOTS });
+  const worker = new Worker("bench", async (job) => Number(job.data), { connection, concurrency: Number(slots) });
   let completed = 0;
   await new Promise((resolve, reject) => {
     worker.on("completed", () => ++completed === count && resolve());

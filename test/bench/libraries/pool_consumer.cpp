@@ -1,4 +1,4 @@
-// The actor pool; runner/consumers.py describes the arguments.
+// The actor pool; runner/programs.py describes the arguments.
 #include <chrono>
 #include <cstdint>
 #include <future>
@@ -17,12 +17,12 @@
 int main(int argc, char** argv) {
   namespace queues = troupe::queues;
   using clock = std::chrono::steady_clock;
-  if (argc != 4) {
-    std::cerr << "usage: pool_bench HOST:PORT COUNT PREFETCH\n";
+  if (argc != 5) {
+    std::cerr << "usage: pool_bench HOST:PORT queue COUNT PREFETCH\n";
     return 2;
   }
-  const auto count = std::stoull(argv[2]);
-  const auto prefetch = static_cast<std::uint32_t>(std::stoul(argv[3]));
+  const auto count = std::stoull(argv[3]);
+  const auto prefetch = static_cast<std::uint32_t>(std::stoul(argv[4]));
   // Only the pool's one worker uses these two.
   std::uint64_t handled = 0;
   clock::time_point started;
