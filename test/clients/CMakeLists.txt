@@ -115,7 +115,7 @@ if(TARGET plugin_scheduler)
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers
                             HandlerErrors BulkStarts OlderServers LateAttempts PlacedRuns
                             LockCycles NestedLocks CallsInHandlers LostEphemerals ThinLinks
-                            RequestCounts
+                            RequestCounts NodePackage
                             test_a_process_is_paused_while_its_grant_arrives
                             test_a_machine_reads_the_grant_after_a_suspend)
   troupe_process_test(clients:worker_faults libraries/test_worker_faults.py 900 TIER long

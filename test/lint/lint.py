@@ -75,6 +75,10 @@ def run_linter(name: str, root: Path, build: Path | None, paths: list[str], jobs
             return typescript.check_types(root, paths, run)
         if name == "eslint":
             return typescript.check_style(root, paths, run)
+        if name == "node-tsc":
+            return typescript.check_library_types(root, run)
+        if name == "node-eslint":
+            return typescript.check_library_style(root, paths, run)
         if name == "gofmt":
             return go.check_format(root, paths)
         if name == "go-vet":
@@ -115,12 +119,16 @@ def assign_linters(root: Path, paths: list[str]) -> dict[str, list[str]]:
     cpp, python, shell, scripts, go_files, java_files = (
         [path for path in paths if lint_files.language(root, path) == language]
         for language in ("c++", "python", "shell", "typescript", "go", "java"))
+    node_files = [path for path in scripts if path.startswith(typescript.NODE_FOLDERS)]
+    scripts = [path for path in scripts if path not in node_files]
     work = {
         "clang-format": cpp,
         "flake8": python,
         "shellcheck": shell,
         "eslint": [path for path in scripts if not path.endswith(".d.ts")],
         "tsc": scripts,
+        "node-tsc": node_files,
+        "node-eslint": node_files,
         "gofmt": go_files,
         "go-vet": go_files,
         "javac": java_files,

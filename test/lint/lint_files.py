@@ -16,7 +16,8 @@ LIST_HEADER = """\
 LANGUAGES = {".cpp": "c++", ".hpp": "c++", ".h": "c++", ".py": "python", ".sh": "shell",
              ".ts": "typescript", ".go": "go", ".java": "java"}
 SHELL_SHEBANG = re.compile(rb"#!.*\b(ba|da)?sh\b")
-IGNORED_FOLDERS = {"build", "data", "test/frozen"}
+IGNORED_FOLDERS = {"build", "data", "test/frozen", "runtime/client/node/dist",
+                   "runtime/client/node/node_modules"}
 TEST_SUPPORT_FOLDERS = {"kubernetes", "libraries", "literal", "permissions", "support", "steps"}
 
 # Runs a command in a folder and returns its findings.

@@ -1,6 +1,7 @@
-"""Checks the TypeScript of the web console and of plugins' pages.
+"""Checks the TypeScript of the web console, of plugins' pages and of the Node.js library.
 
-Debian's ESLint cannot parse TypeScript, so it reads the JavaScript that esbuild makes of each file.
+The pages use Debian's tools. That ESLint cannot parse TypeScript, so it reads the JavaScript that
+esbuild makes of each file. The library has its own tools, from npm.
 """
 
 import json
@@ -19,6 +20,19 @@ COMPILER_OPTIONS = {
 # Only Debian's own Node.js finds Debian's modules without NODE_PATH.
 ESLINT = ["env", "NODE_PATH=/usr/share/nodejs", "eslint", "--no-eslintrc", "--format=unix",
           f"--config={HERE / 'eslint.json'}", "."]
+LIBRARY = "runtime/client/node"
+NODE_FOLDERS = (f"{LIBRARY}/", "test/clients/libraries/drivers/node/")
+
+
+def check_library_types(root: Path, run: Runner) -> str:
+    return run(root, [f"{LIBRARY}/node_modules/.bin/tsc", "--pretty", "false",
+                      "--project", LIBRARY])
+
+
+def check_library_style(root: Path, paths: list[str], run: Runner) -> str:
+    config = f"{LIBRARY}/eslint.config.js"
+    return run(root, [f"{LIBRARY}/node_modules/.bin/eslint", "--max-warnings=0",
+                      f"--config={config}", config, *paths])
 
 
 def check_types(root: Path, paths: list[str], run: Runner) -> str:

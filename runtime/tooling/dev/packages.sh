@@ -75,6 +75,15 @@ declare -A package_services=(
   [nats-server]=nats-server [cron]=cron [postgresql-common]=postgresql
 )
 
+# The Node.js library's compiler and linter come from npm. The default tier does without them.
+install_node_tools() {
+  local library=${root:?}/runtime/client/node
+  [[ ! $library/node_modules/.package-lock.json -nt $library/package-lock.json ]] || return 0
+  require_tools node
+  say "setup: installing TypeScript and ESLint from npm"
+  npm ci --prefix "$library" --ignore-scripts --no-audit --no-fund >&2
+}
+
 as_root() {
   if [[ $(id -u) == 0 ]]; then
     env DEBIAN_FRONTEND=noninteractive "$@"

@@ -118,8 +118,9 @@ run_matching() {
     integration) install_missing "${integration_packages[@]:?}" ;;
     long) install_missing "${long_test_packages[@]:?}" ;;
   esac
-  if [[ $answer != default* ]]; then # Some programs have a target only with these packages.
-    configure release
+  if [[ $answer != default* ]]; then
+    install_node_tools
+    configure release # Some programs have a target only with these packages.
     answer=$(select_tests needs "$tier" "$label" "$pattern")
   fi
   read -ra needs <<<"$answer"
@@ -173,6 +174,7 @@ command_setup() {
     --ci) prepare_tests all "${integration_packages[@]:?}" "${lint_packages[@]:?}" ;;
     *) die "usage: ./dev setup [--ci]" ;;
   esac
+  install_node_tools
 }
 
 command_test() {
@@ -235,6 +237,7 @@ command_lint() {
   else
     # The linters read sources, so only the generated headers must exist.
     install_missing "${lint_packages[@]}"
+    install_node_tools
     configure_tests
     mapfile -t headers < <(generated_headers)
     build_preset release "${headers[@]}"

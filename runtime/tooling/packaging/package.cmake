@@ -24,11 +24,12 @@ install(CODE "execute_process(
                 COMMAND_ERROR_IS_FATAL ANY)"
         COMPONENT service EXCLUDE_FROM_ALL)
 # The libraries' sources have the same paths below share/troupe as in a clone, as configs/ has.
-foreach(language go java python)
+foreach(language go java node python)
   install(DIRECTORY "${PROJECT_SOURCE_DIR}/runtime/client/${language}"
           DESTINATION share/troupe/runtime/client COMPONENT service EXCLUDE_FROM_ALL
           REGEX "/(__pycache__|testdata|[^/]*_test[.]go|[^/]*[.]egg-info)$" EXCLUDE
-          REGEX "/runtime/client/(java/target|python/build)$" EXCLUDE)
+          REGEX "/runtime/client/(java/target|python/build)$" EXCLUDE
+          REGEX "/runtime/client/node/(node_modules|dist|test|[.]gitignore|[^/]*[.]tgz)$" EXCLUDE)
 endforeach()
 install(DIRECTORY "${PROJECT_SOURCE_DIR}/runtime/client/python/troupe"
         DESTINATION lib/python3/dist-packages COMPONENT python EXCLUDE_FROM_ALL

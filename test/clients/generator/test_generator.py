@@ -23,6 +23,7 @@ from support.secure import environment
 
 HERE = pathlib.Path(__file__).resolve().parent
 CLIENTS = servers.ROOT / "runtime/client"
+NODE_MODULES = CLIENTS / "node/node_modules"
 JACKSON = [f"/usr/share/java/jackson-{name}.jar" for name in ("core", "databind", "annotations")]
 ODD_TEXT = 'Ends */ a """ comment \\u000a \\N <b> & @x `` \'\'\n+build x\r\u2028\0 é 😀 "\\'
 ODD_NAMES = ["class", "self", "list", "str", "wait", "value", "params", "caller", "component",
@@ -146,6 +147,23 @@ class Languages(Case, HttpCase):
         self.assertEqual(self.execute("gofmt", "-d", "calls"), "")
         self.execute("go", "vet", "./...")
         self.check("go", "run", ".")
+
+    @unittest.skipUnless(NODE_MODULES.exists(), "runtime/client/node/node_modules is not installed")
+    def test_typescript(self):
+        self.prepare("typescript", "main.ts")
+        library = self.folder / "library"
+        library.mkdir()
+        (library / "src").symlink_to(CLIENTS / "node/src")
+        (library / "package.json").write_text(json.dumps(
+            {"type": "module", "exports": {".": "./src/index.ts", "./api": "./src/api/index.ts"}}))
+        (self.folder / "package.json").write_text('{"type": "module"}')
+        (self.folder / "node_modules").mkdir()
+        (self.folder / "node_modules/troupe").symlink_to(library)
+        self.execute(NODE_MODULES / ".bin/tsc", "--strict", "--noEmit", "--module", "nodenext",
+                     "--target", "esnext", "--lib", "esnext", "--allowImportingTsExtensions",
+                     "--skipLibCheck", "--typeRoots", NODE_MODULES / "@types", "--types", "node",
+                     "main.ts", *self.folder.glob("calls/*.ts"))
+        self.check("node", "main.ts")
 
     @unittest.skipUnless(shutil.which("javac") and pathlib.Path(JACKSON[1]).exists(),
                          "default-jdk-headless or libjackson2-databind-java is not installed")

@@ -30,6 +30,7 @@ def await_instances(balancer: Command, *lines: str) -> None:
 
 
 class Balancers(ProxiedCase):
+    without = ("node",)  # It has no balancer.
 
     def register(self, service: str, instance: str, address: str = "127.0.0.1", load: int = 0,
                  **fields: Any) -> None:
@@ -106,6 +107,11 @@ class Balancers(ProxiedCase):
 
 
 class BalancerOutages(ScenarioCase):
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.languages = [name for name in cls.languages if name not in Balancers.without]
 
     def register(self, client: Subject, instance: str) -> None:
         self.cluster.call("services", "register", service=client.name, id=instance,

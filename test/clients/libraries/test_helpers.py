@@ -8,6 +8,7 @@ from support.api import Api
 from support.case import main
 
 WINDOW_BYTES = 64 * 1024
+WITHOUT_MIRRORS = ("node",)  # They have no observer either.
 
 
 def acl(permissions):
@@ -59,7 +60,7 @@ class Helpers(ProxiedCase):
             self.expect_tree(mirror, root)
             mirror.stop()
             mirror.send("snapshot").next("error")
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
     def test_an_interrupted_first_read_starts_again(self):
         """The library has received ~/a when the stream breaks, and then a transaction commits."""
@@ -76,7 +77,7 @@ class Helpers(ProxiedCase):
             self.assertEqual(self.first_changes(mirror),
                              [f"created {root} 0", f"created {root}/m 0", f"created {root}/z 1"])
             mirror.stop()
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
     def test_the_first_read_needs_no_request_for_each_znode(self):
         """The contents also exceed what a watch may have unacknowledged."""
@@ -90,7 +91,7 @@ class Helpers(ProxiedCase):
             self.assertEqual(len(self.first_changes(mirror)), 13)
             self.assertEqual(driver.proxy.outages, {b"/tree/": 0})
             mirror.stop()
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
     def test_a_mirror_reports_the_differences_after_an_overrun(self):
         def scenario(driver, name):
@@ -119,7 +120,7 @@ class Helpers(ProxiedCase):
             self.expect_changes(mirror, root, "data_changed ~/same 1")
             self.expect_tree(mirror, root)
             mirror.stop()
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
     def test_a_mirror_follows_the_access_to_a_subtree(self):
         def scenario(driver, name):
@@ -133,7 +134,7 @@ class Helpers(ProxiedCase):
             self.client.set_acl(f"{root}/a", acl("cdwa"))
             self.expect_changes(mirror, root, "deleted ~/a/x ", "deleted ~/a ")
             mirror.stop()
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
     def test_a_mirror_drops_each_znode_that_an_acl_closes(self):
         """The stream has already reported an earlier znode at the same path as closed."""
@@ -151,7 +152,7 @@ class Helpers(ProxiedCase):
             self.expect_changes(mirror, root, "deleted ~/a ")
             mirror.stop()
             self.assertEqual(driver.send("mirror", path=f"{root}/a").error(), "no_auth")
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
     def test_permits_are_lost_with_any_of_their_znodes(self):
         def scenario(driver, name):
@@ -182,15 +183,17 @@ class Helpers(ProxiedCase):
             first.stop()
             second.next("held")
             self.assertEqual(second.send("check").result(), "held")
-            self.create(f"/{name}")
-            mirror = driver.send("mirror", path=f"/{name}")
-            self.first_changes(mirror)
+            if has_mirror := driver.language not in WITHOUT_MIRRORS:
+                self.create(f"/{name}")
+                mirror = driver.send("mirror", path=f"/{name}")
+                self.first_changes(mirror)
             lock, = self.client.recipe("locks").list(path=f"/troupe/locks/{name}")["locks"]
             Api(self.http.port).delete(f"/sessions/{lock['claims'][0]['session']}").ok()
             second.next("lost")
-            self.client.set(f"/{name}", "1")  # A mirror needs no session.
-            self.expect_changes(mirror, f"/{name}", "data_changed ~ 1")
-            mirror.stop()
+            if has_mirror:
+                self.client.set(f"/{name}", "1")  # A mirror needs no session.
+                self.expect_changes(mirror, f"/{name}", "data_changed ~ 1")
+                mirror.stop()
         self.play(scenario)
 
     def test_an_observer_sees_each_term_and_value(self):
@@ -205,7 +208,7 @@ class Helpers(ProxiedCase):
                     expect(term, value)
                     term.proclaim("moved")
                     expect(term, "moved")
-        self.play(scenario)
+        self.play(scenario, WITHOUT_MIRRORS)
 
 
 if __name__ == "__main__":

@@ -153,7 +153,8 @@ class JobFunctions(HandleCase):
         def scenario(job: Job) -> None:
             if job.language in ("go", "cpp"):
                 return  # Their error classes are plain names.
-            job.define({"name": "main", "errors": [{"error_class": "Exception", "retry": False}]})
+            base = "Error" if job.language == "node" else "Exception"
+            job.define({"name": "main", "errors": [{"error_class": base, "retry": False}]})
             worker, key = job.work(), job.start("input")
             worker.next("task")
             worker.finish("no such street", fail=True)

@@ -13,7 +13,8 @@ from support.case import main
 from support.python_package import CuttingProxy
 from support.servers import wait_until
 
-POOLING = ("go", "java")  # These close an idle session, and replace a dead one within the call.
+# These close an idle session, and replace a dead one within the call.
+POOLING = ("go", "java", "node")
 NO_WATCH = {b"/await_revoke": b"/await_nobody", b"GET /v1/watch": b"GET /v1/catch"}
 
 

@@ -50,12 +50,13 @@ class RollingFaults(unittest.TestCase):
         return client
 
     def hold(self, client, host):
-        is_native = client.language == "cpp"  # Its driver has no mirror.
+        is_native = client.language == "cpp"
         server = f"{host}:{self.native_port}" if is_native else f"http://{host}:{self.http_port}"
         client.connect([server], session_timeout_s=SESSION_S, timeout_s=12).result()
         client.lock = client.send("lock", path=client.path)
         client.token = client.lock.next("held")["token"]
-        client.mirror = None if is_native else client.send("mirror", path=ROOT)
+        has_mirror = client.language not in ("cpp", "node")
+        client.mirror = client.send("mirror", path=ROOT) if has_mirror else None
         while client.mirror and client.mirror.next("ready", "changes")["event"] != "ready":
             pass
 

@@ -277,7 +277,7 @@ class Outages(SingleServerCase):
             job = client.job
             # asyncio always delivers a cancellation, and Java cannot retract one.
             finishing = [] if client.language == "aio" else ["deaf-succeeds", "deaf-fails"]
-            lasting = ["deaf-lasts"] if client.language in ("python", "go", "cpp") else []
+            lasting = [] if client.language in ("aio", "java") else ["deaf-lasts"]
             job.define(worker_grace_ms=6000)
             client.open(SHORT_SESSION_S, timeout_s=SHORT_SESSION_S).result()
             worker = client.work(slots=5)

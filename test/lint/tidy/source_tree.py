@@ -20,7 +20,7 @@ TEXT_SUFFIXES = {
 }
 IMAGE_SUFFIXES = {".png"}
 TEXT_NAMES = {"go.mod", "dev", "run", "LICENSE", ".clang-format", ".clang-tidy", ".gitignore"}
-SKIPPED_FOLDERS = {"build", "data", "__pycache__"}
+SKIPPED_FOLDERS = {"build", "data", "__pycache__", "node_modules", "dist"}
 KEPT_DOT_FOLDERS = {".ci"}
 
 

@@ -53,6 +53,8 @@ SERVER_FILES = {
     "./usr/share/doc/troupe/README.md", "./usr/share/troupe/runtime/client/go/go.mod",
     "./usr/share/troupe/runtime/client/java/pom.xml",
     "./usr/share/troupe/runtime/client/java/src/main/java/troupe/Client.java",
+    "./usr/share/troupe/runtime/client/node/package-lock.json",
+    "./usr/share/troupe/runtime/client/node/src/index.ts",
     "./usr/share/troupe/runtime/client/python/pyproject.toml",
 }
 DEVELOPMENT_FILES = {

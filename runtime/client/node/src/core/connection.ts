@@ -44,7 +44,7 @@ export class Connection implements Sender {
   /** The sessions that `close` must end. */
   readonly sessions = new Set<Session>();
   readonly #closing = new AbortController();
-  readonly closed = this.#closing.signal;
+  readonly closed: AbortSignal = this.#closing.signal;
   readonly #maxOutageMs?: number;
   readonly #log: (message: string) => void;
 

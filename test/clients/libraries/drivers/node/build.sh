@@ -9,9 +9,8 @@ cp -R "$library/src" "$library"/*.json source
 ln -s "$library/node_modules" source/node_modules
 (cd source && npm pack --pack-destination ..)
 rm -r source
-echo '{"type": "module"}' > package.json
+cp "$(dirname "$0")"/*.ts "$(dirname "$0")/package.json" .
 npm install --no-audit --no-fund ./troupe-*.tgz
-cp "$(dirname "$0")"/*.ts .
 cat > run <<EOF
 #!/bin/sh
 exec '$(command -v node)' '$PWD/main.ts'
