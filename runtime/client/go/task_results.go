@@ -13,7 +13,8 @@ import (
 var ErrIncompleteResult = &Error{Code: "incomplete_result"}
 
 // readOutcomes returns the outcomes of all pages, up to and with the first that has no result.
-func readOutcomes(ctx context.Context, tasks api.Tasks, query api.TasksReadResultsParams) (all []api.TasksOutcome, _ error) {
+func readOutcomes(ctx context.Context, tasks api.Tasks,
+	query api.TasksReadResultsParams) (all []api.TasksOutcome, _ error) {
 	for {
 		query.Offset = api.Ptr(int64(len(all)))
 		page, err := tasks.ReadResults(ctx, query)

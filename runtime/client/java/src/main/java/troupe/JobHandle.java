@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
 import java.util.UUID;
+import troupe.api.Codec;
 import troupe.api.Tasks;
 
 /** A job of the scheduler. Threads may share it. {@link Tasks} has its other methods. */
@@ -135,16 +136,10 @@ public final class JobHandle {
       return inputs;
     }
 
-    private void applyTo(Tasks.StartRunParams request, boolean isEmpty) {
+    /** A single start has the fields of a bulk call's input, under the same names. */
+    private Tasks.StartRunParams toParams(boolean isEmpty) {
       if (hasTwoStartTimes()) throw badRequest(TWO_START_TIMES);
-      if (priority != null) request.priority(priority);
-      if (isEmpty) request.allowEmpty(true);
-      if (!tenant.isEmpty()) request.tenant(tenant);
-      if (delayMs != 0) request.delayMs(delayMs);
-      if (startAtMs() != 0) request.startAtMs(startAtMs());
-      if (!labels.isEmpty()) request.labels(labels);
-      if (!costs.isEmpty()) request.costs(costs);
-      if (patienceMs != 0) request.patienceMs(patienceMs);
+      return Codec.decode(Codec.encode(toInputs(isEmpty)), Tasks.StartRunParams.class);
     }
   }
 
@@ -210,8 +205,8 @@ public final class JobHandle {
    */
   public RunHandle start(byte[] parameters, StartOptions options) {
     RunHandle run = run(options.keyOrRandom());
-    var request = new Tasks.StartRunParams().job(id.name()).key(run.key()).parameters(parameters);
-    options.applyTo(request, parameters != null && parameters.length == 0);
+    var request = options.toParams(parameters != null && parameters.length == 0)
+        .job(id.name()).key(run.key()).parameters(parameters);
     Tasks.StartRunResult reply;
     try {
       reply = sessionless().startRun(request);

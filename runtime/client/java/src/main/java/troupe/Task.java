@@ -128,6 +128,11 @@ public final class Task {
   Tasks.DescribeTaskResult readDetails() {
     var params = new Tasks.DescribeTaskParams().job(assignment.job()).run(assignment.run())
         .task(assignment.task());
-    return worker.call(tasks -> TaskResults.describeIgnoringResult(tasks, params));
+    try {
+      return worker.call(tasks -> tasks.describeTask(params));
+    } catch (TroupeException.IncompleteResult incomplete) {
+      // Only a server that has this error knows the field.
+      return worker.call(tasks -> tasks.describeTask(params.withoutResult(true)));
+    }
   }
 }

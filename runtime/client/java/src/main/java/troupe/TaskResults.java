@@ -46,14 +46,4 @@ final class TaskResults {
       default -> throw new TroupeException.NoResult(outcome.message());
     };
   }
-
-  /** Also succeeds if the task's result is incomplete. */
-  static DescribeTaskResult describeIgnoringResult(Tasks tasks, Tasks.DescribeTaskParams task) {
-    try {
-      return tasks.describeTask(task);
-    } catch (TroupeException.IncompleteResult incomplete) {
-      // Only a server that has this error knows the field.
-      return tasks.describeTask(task.withoutResult(true));
-    }
-  }
 }

@@ -23,12 +23,10 @@ public final class TopicConsumer extends Loop {
   private static final long POLL_MS = 1000; // A stop waits for the poll.
   private static final int MAX_FETCH = 100;
   private static final Duration LAST_COMMIT_LIMIT = Duration.ofSeconds(3);
-  private static final Executor NEW_THREAD =
-      task -> Transport.daemon("troupe-commit", task).start();
-  private static final Executor AFTER_COMMIT_INTERVAL =
-      CompletableFuture.delayedExecutor(100, MILLISECONDS, NEW_THREAD);
+  private static final long COMMIT_INTERVAL_MS = 100;
 
   private final Sessions.Renewed sessions;
+  private final Executor threads;
   private final String component;
   private final String topic;
   private final String group;
@@ -75,6 +73,7 @@ public final class TopicConsumer extends Loop {
   TopicConsumer(Sessions all, String component, String topic, String group, Handler handler) {
     super(all);
     sessions = all.new Renewed();
+    threads = all.transport.threads;
     this.component = component;
     this.topic = topic;
     this.group = group;
@@ -222,7 +221,7 @@ public final class TopicConsumer extends Loop {
   private void setTimer() {
     if (isTimerSet || position == committed) return;
     isTimerSet = true;
-    AFTER_COMMIT_INTERVAL.execute(() -> {
+    CompletableFuture.delayedExecutor(COMMIT_INTERVAL_MS, MILLISECONDS, threads).execute(() -> {
       try {
         sendCommit();
       } catch (TroupeException error) {
@@ -237,7 +236,7 @@ public final class TopicConsumer extends Loop {
   private void commitAfterFailure() {
     if (position == committed) return;
     var done = new Signal();
-    CompletableFuture.runAsync(this::sendCommit, NEW_THREAD)
+    CompletableFuture.runAsync(this::sendCommit, threads)
         .whenComplete((unused, error) -> done.set());
     done.awaitUninterruptibly(Deadline.after(LAST_COMMIT_LIMIT));
     if (position > committed) warnOfRepeats();

@@ -10,12 +10,10 @@ import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.UUID;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import java.util.concurrent.Executors;
 import java.util.function.Function;
 import troupe.api.Server;
 import troupe.api.Tasks;
@@ -41,9 +39,7 @@ public final class Worker extends Loop {
   final Inbox inbox = new Inbox(this);
   final Reports reports = new Reports(this);
   final WorkerTimer timer = new WorkerTimer(this);
-  /** For the attempts, the reports and the timer. It outlives the client, as a handler may. */
-  final Executor threads =
-      Executors.newCachedThreadPool(task -> Transport.daemon("troupe-worker", task));
+  final Executor threads;
   final Signal ended = new Signal();
   private final Sessions.Renewed sessions;
   private boolean hasOwnPrefix;
@@ -73,6 +69,7 @@ public final class Worker extends Loop {
   Worker(Sessions all, Handler handler) {
     super(all);
     sessions = all.new Renewed();
+    threads = all.transport.threads;
     this.handler = handler;
   }
 
@@ -224,7 +221,7 @@ public final class Worker extends Loop {
     boolean isCurrent = isWhole || !inbox.removesNewer(known, reply);
     boolean isComplete =
         inbox.polled(isWhole ? known : Inbox.changed(known, reply), reply.assignments());
-    if (isCurrent && isComplete) cursor = Objects.requireNonNullElse(reply.cursor(), "");
+    if (isCurrent && isComplete) cursor = reply.cursor();
     isInboxFinal = isComplete && isDraining;
     if (!isDraining) inbox.pauseWhileFull();
   }
