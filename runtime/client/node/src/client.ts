@@ -44,24 +44,35 @@ export interface VersionOptions extends SignalOptions {
 
 /** Opens a session. Even with `waitForServer`, a wrong port or a refused login is an error. */
 export async function connect(options: ConnectOptions = {}): Promise<Troupe> {
-  const connection = new Connection(options), signals = [options.signal];
+  const connection = new Connection(options),
+    signals = [options.signal];
   const isOutage = (error: unknown) => isInterruption(error) && !(error instanceof WrongAddress);
   try {
-    const { timeoutMs } = await connection.retry("the client", signals,
-      () => connection.shared.get(signals), (error) => !!options.waitForServer && isOutage(error));
+    const { timeoutMs } = await connection.retry(
+      "the client",
+      signals,
+      () => connection.shared.get(signals),
+      (error) => !!options.waitForServer && isOutage(error),
+    );
     // Later sessions accept any timeout, so that a server's new limit ends no program.
     if (options.sessionTimeout && timeoutMs < connection.sessionTimeoutMs) {
-      throw new TroupeError("bad_request", `sessionTimeout is ${connection.sessionTimeoutMs} ms, ` +
-        `but the server allows at most ${timeoutMs} ms; lower it, or raise the server's ` +
-        "sessions.timeout.max");
+      throw new TroupeError(
+        "bad_request",
+        `sessionTimeout is ${connection.sessionTimeoutMs} ms, ` +
+          `but the server allows at most ${timeoutMs} ms; lower it, or raise the server's ` +
+          "sessions.timeout.max",
+      );
     }
     return new Troupe(connection);
   } catch (error) {
     await connection.close();
     options.signal?.throwIfAborted();
     if (!hasCode(error, "unavailable") || !isOutage(error)) throw error;
-    throw new TroupeError("unavailable",
-      `${(error as Error).message}; to wait for a server, set waitForServer`, { cause: error });
+    throw new TroupeError(
+      "unavailable",
+      `${(error as Error).message}; to wait for a server, set waitForServer`,
+      { cause: error },
+    );
   }
 }
 
@@ -103,11 +114,16 @@ export class Troupe implements Caller, AsyncDisposable {
   }
 
   /** Returns the handle of a job. It sends no request. */
-  job<Data = unknown, Result = unknown>(name: string,
-    { format = "json", component }: HandleOptions = {}): Job<Data, Result> {
-    const connection = this.#connection, tasks = new Tasks(this, component);
-    const monitor = this.#monitors
-      .getOrInsertComputed(component, () => new RunMonitor(connection, component));
+  job<Data = unknown, Result = unknown>(
+    name: string,
+    { format = "json", component }: HandleOptions = {},
+  ): Job<Data, Result> {
+    const connection = this.#connection,
+      tasks = new Tasks(this, component);
+    const monitor = this.#monitors.getOrInsertComputed(
+      component,
+      () => new RunMonitor(connection, component),
+    );
     return new Job({ name: name.toWellFormed(), format, component, connection, tasks, monitor });
   }
 
@@ -145,10 +161,17 @@ export class Troupe implements Caller, AsyncDisposable {
   }
 
   /** Adds or replaces an instance of a service, and keeps it registered. */
-  register(service: string, instance: Instance,
-    options: SignalOptions & { component?: string } = {}): Promise<Registration> {
-    return Registration.open(this.#connection, options.component, { ...instance, service },
-      options.signal);
+  register(
+    service: string,
+    instance: Instance,
+    options: SignalOptions & { component?: string } = {},
+  ): Promise<Registration> {
+    return Registration.open(
+      this.#connection,
+      options.component,
+      { ...instance, service },
+      options.signal,
+    );
   }
 
   /** Resolves when the watch is set. Iterate over the result with `for await`. */
@@ -173,7 +196,11 @@ export class Troupe implements Caller, AsyncDisposable {
     const names: string[] = [];
     let after: string | undefined = "";
     do {
-      const { body } = await this.#read(path, `?children&after=${encodeURIComponent(after)}`, options);
+      const { body } = await this.#read(
+        path,
+        `?children&after=${encodeURIComponent(after)}`,
+        options,
+      );
       const page = parse(body) as { children: string[]; next?: string };
       names.push(...page.children);
       after = page.next;
@@ -184,8 +211,10 @@ export class Troupe implements Caller, AsyncDisposable {
   /** Creates a znode, and returns its path. */
   async create(path: string, data: Bytes = "", options: CreateOptions = {}): Promise<string> {
     const { parents, ephemeral, sequential, acl } = options;
-    const [result] =
-      await this.txn([{ op: "create", path, data, parents, ephemeral, sequential, acl }], options);
+    const [result] = await this.txn(
+      [{ op: "create", path, data, parents, ephemeral, sequential, acl }],
+      options,
+    );
     return result.path ?? path;
   }
 
@@ -204,7 +233,10 @@ export class Troupe implements Caller, AsyncDisposable {
   }
 
   async #read(path: string, query: string, { signal }: SignalOptions): Promise<Answer> {
-    return await this.#connection.send(
-      { method: "GET", target: znodeTarget("/v1/tree", path) + query, signals: [signal] });
+    return await this.#connection.send({
+      method: "GET",
+      target: znodeTarget("/v1/tree", path) + query,
+      signals: [signal],
+    });
   }
 }

@@ -86,8 +86,17 @@ export function isSessionLoss(error: unknown): boolean {
 
 /** A long-running call continues after such an error. It waits for an upgrade as for an outage. */
 export function isInterruption(error: unknown): boolean {
-  return isSessionLoss(error) || hasCode(error, "unavailable", "outcome_unknown", "unknown_field",
-    "unknown_method", "unimplemented");
+  return (
+    isSessionLoss(error) ||
+    hasCode(
+      error,
+      "unavailable",
+      "outcome_unknown",
+      "unknown_field",
+      "unknown_method",
+      "unimplemented",
+    )
+  );
 }
 
 export function messageOf(error: unknown): string {
@@ -104,18 +113,24 @@ export function findCause<T>(error: unknown, kind: new (...values: never[]) => T
 
 /** Returns the error for a response. */
 export function problemFrom(body: string, status: number, zxid?: bigint): TroupeError {
-  let problem: Problem & { code?: unknown; detail?: string } | null = null;
+  let problem: (Problem & { code?: unknown; detail?: string }) | null = null;
   try {
     problem = JSON.parse(body) as Problem;
-  } catch { /* A proxy has answered. */ }
+  } catch {
+    /* A proxy has answered. */
+  }
   if (typeof problem?.code !== "string") {
-    return new TroupeError("unexpected_response",
+    return new TroupeError(
+      "unexpected_response",
       `the server answered ${status}; check that it is a gateway.http with \`api: true\``,
-      { status });
+      { status },
+    );
   }
   const { code, detail = code } = problem;
-  const advice = code === "unknown_field" || code === "unknown_method"
-    ? "; if the name and the component are right, the server is older than this client, so " +
-      "upgrade it" : "";
+  const advice =
+    code === "unknown_field" || code === "unknown_method"
+      ? "; if the name and the component are right, the server is older than this client, so " +
+        "upgrade it"
+      : "";
   return new TroupeError(code, detail + advice, { status, ...problem, zxid });
 }

@@ -73,12 +73,16 @@ export class Claims {
     const isWhole = name.startsWith("/");
     for (let isFresh = false; ; isFresh = true) {
       const path = isWhole ? name : `${this.#defaultMount ?? ""}/${name}`;
-      const known = isWhole || this.#defaultMount
-        ? this.#mounts.entries().find(([mount]) => path.startsWith(`${mount}/`)) : undefined;
+      const known =
+        isWhole || this.#defaultMount
+          ? this.#mounts.entries().find(([mount]) => path.startsWith(`${mount}/`))
+          : undefined;
       if (known) return { component: known[1], path };
       if (isFresh) throw new TroupeError("bad_path", `the lock "${name}" is below no lock mount`);
       const { body } = await this.connection.send({
-        method: "GET", recipeType: "recipe.lock", signals,
+        method: "GET",
+        recipeType: "recipe.lock",
+        signals,
         target: `/v1/recipes/locks${isWhole ? `?path=${encodeURIComponent(name)}` : ""}`,
       });
       const { component, mount } = JSON.parse(body.toString()) as Record<string, string>;
@@ -93,18 +97,30 @@ export class Claims {
     }
     const limit = options.timeout === undefined ? -1 : milliseconds(options.timeout, "timeout");
     using waiting = new Linked([options.signal]);
-    const timer = limit <= 0 ? undefined : setTimeout(() => {
-      waiting.abort(new TroupeError("timed_out", `the lock ${name} was not free in ${limit} ms`));
-    }, Math.min(limit, 2 ** 31 - 1));
-    const signals = [waiting.signal], own = new RenewedSession(this.connection, true);
+    const timer =
+      limit <= 0
+        ? undefined
+        : setTimeout(
+            () => {
+              waiting.abort(
+                new TroupeError("timed_out", `the lock ${name} was not free in ${limit} ms`),
+              );
+            },
+            Math.min(limit, 2 ** 31 - 1),
+          );
+    const signals = [waiting.signal],
+      own = new RenewedSession(this.connection, true);
     // A wait with a timeout ends by itself, so it is part of no deadlock.
     const holding = limit < 0 ? options.inside?.enclosing : undefined;
     const claim = { owner: randomUUID(), data: options.data, holding };
-    let idle = own.last = this.#takeIdle(), last: unknown;
+    let idle = (own.last = this.#takeIdle()),
+      last: unknown;
 
     const attempt = async (): Promise<Lock> => {
-      const place = await this.find(name, signals), sender = new Tracked(await own.get(signals));
-      const locks = new Locks(via(sender, { signals }), place.component), { path } = place;
+      const place = await this.find(name, signals),
+        sender = new Tracked(await own.get(signals));
+      const locks = new Locks(via(sender, { signals }), place.component),
+        { path } = place;
       // After an interruption, a long wait would count as a part of the outage.
       const params = { ...claim, wait_ms: limit === 0 ? 0 : isInterruption(last) ? POLL_MS : -1 };
       try {
@@ -145,7 +161,10 @@ export class Claims {
 
   /** Closes the session, unless a lock takes it in time. */
   keep(session: Session): void {
-    const close = () => { this.#idle.delete(session); void session.close(); };
+    const close = () => {
+      this.#idle.delete(session);
+      void session.close();
+    };
     if (this.#idle.size === MAX_IDLE_SESSIONS) close();
     else this.#idle.set(session, setTimeout(close, MAX_SESSION_IDLE_MS).unref());
   }
@@ -177,7 +196,9 @@ export class Lock implements AsyncDisposable {
   readonly #permits?: string[];
   readonly #ending = new AbortController();
   readonly #revoking = new AbortController();
-  readonly #onSessionEnd = () => { this.#lose(this.#sender.session.signal.reason); };
+  readonly #onSessionEnd = () => {
+    this.#lose(this.#sender.session.signal.reason);
+  };
   #release?: Promise<void>;
 
   /** @internal */
@@ -185,8 +206,10 @@ export class Lock implements AsyncDisposable {
     const { signal } = sender.session;
     this.path = place.path;
     this.token = held.token;
-    this.signal = checked(this.#ending.signal, () => { if (signal.aborted) this.#onSessionEnd(); });
-    this.enclosing = [...options.inside?.enclosing ?? [], ...held.nodes];
+    this.signal = checked(this.#ending.signal, () => {
+      if (signal.aborted) this.#onSessionEnd();
+    });
+    this.enclosing = [...(options.inside?.enclosing ?? []), ...held.nodes];
     this.#claims = claims;
     this.#sender = sender;
     this.#component = place.component;
@@ -208,8 +231,11 @@ export class Lock implements AsyncDisposable {
   /** Replaces the data that other clients see. */
   async proclaim(value: Bytes): Promise<void> {
     this.signal.throwIfAborted();
-    await new Locks(via(this.#sender), this.#component)
-      .proclaim({ path: this.path, token: this.token, value });
+    await new Locks(via(this.#sender), this.#component).proclaim({
+      path: this.path,
+      token: this.token,
+      value,
+    });
   }
 
   /**
@@ -217,7 +243,7 @@ export class Lock implements AsyncDisposable {
    * and the lock ends with its session. Further calls have the same result.
    */
   release(): Promise<void> {
-    return this.#release ??= this.#sendRelease();
+    return (this.#release ??= this.#sendRelease());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -225,8 +251,12 @@ export class Lock implements AsyncDisposable {
   }
 
   #lost(cause?: unknown): TroupeError {
-    return new TroupeError("lock_lost", `the lock ${this.path} with token ${this.token} was lost ` +
-      "before its release; another client may have held it meanwhile", { cause });
+    return new TroupeError(
+      "lock_lost",
+      `the lock ${this.path} with token ${this.token} was lost ` +
+        "before its release; another client may have held it meanwhile",
+      { cause },
+    );
   }
 
   #lose(cause?: unknown): void {
@@ -234,15 +264,21 @@ export class Lock implements AsyncDisposable {
   }
 
   async #sendRelease(): Promise<void> {
-    const { session } = this.#sender, sender = new Tracked(session), { path, token } = this;
-    let isLost = this.signal.aborted, isClean = false;
+    const { session } = this.#sender,
+      sender = new Tracked(session),
+      { path, token } = this;
+    let isLost = this.signal.aborted,
+      isClean = false;
     session.signal.removeEventListener("abort", this.#onSessionEnd);
     this.#ending.abort(new TroupeError("closed", `the lock ${path} is released`));
-    const locks = new Locks(via(sender, { isUrgent: true, limitMs: CLOSE_TIMEOUT_MS }),
-      this.#component);
+    const locks = new Locks(
+      via(sender, { isUrgent: true, limitMs: CLOSE_TIMEOUT_MS }),
+      this.#component,
+    );
     try {
       const { released } = await (this.#permits
-        ? locks.releasePermits({ path, token }) : locks.release({ path, token }));
+        ? locks.releasePermits({ path, token })
+        : locks.release({ path, token }));
       isClean = released && !isLost && !sender.wasRepeated && !this.#sender.wasRepeated;
       if (!released && !sender.wasRepeated) {
         // A member may have repeated the release to a new leader, which has the same result. Only
@@ -259,9 +295,10 @@ export class Lock implements AsyncDisposable {
   }
 
   async #watch(): Promise<void> {
-    const signals = [this.signal], { path, token } = this;
+    const signals = [this.signal],
+      { path, token } = this;
     // A release does not show the loss of one of several permits.
-    if ((this.#permits?.length ?? 1) === 1 && !await sleep(WATCH_DELAY_MS, signals)) return;
+    if ((this.#permits?.length ?? 1) === 1 && !(await sleep(WATCH_DELAY_MS, signals))) return;
     const locks = new Locks(via(this.#sender.session, { signals }), this.#component);
     do {
       try {
@@ -280,12 +317,19 @@ export class Lock implements AsyncDisposable {
 
   /** Permits cannot be revoked, but an operator can delete their znodes. */
   async #awaitDeletion(znodes: string[]): Promise<void> {
-    const { connection } = this.#claims, { signal } = this, recursive = znodes.length > 1;
-    using watch = await Watch.open(connection, recursive ? posix.dirname(znodes[0]) : znodes[0],
-      { recursive, signal });
+    const { connection } = this.#claims,
+      { signal } = this,
+      recursive = znodes.length > 1;
+    using watch = await Watch.open(connection, recursive ? posix.dirname(znodes[0]) : znodes[0], {
+      recursive,
+      signal,
+    });
     for (const znode of znodes) {
-      await connection.send(
-        { method: "GET", target: `${znodeTarget("/v1/tree", znode)}?stat`, signals: [signal] });
+      await connection.send({
+        method: "GET",
+        target: `${znodeTarget("/v1/tree", znode)}?stat`,
+        signals: [signal],
+      });
     }
     for await (const event of watch) {
       if (event.type === "deleted" && znodes.includes(event.path)) return;

@@ -23,8 +23,12 @@ export class Registration implements AsyncDisposable {
   #kept?: Promise<TroupeError | undefined>;
 
   /** @internal */
-  static async open(connection: Connection, component: string | undefined, params: RegisterParams,
-    signal?: AbortSignal): Promise<Registration> {
+  static async open(
+    connection: Connection,
+    component: string | undefined,
+    params: RegisterParams,
+    signal?: AbortSignal,
+  ): Promise<Registration> {
     const registration = new Registration(connection, component, params);
     try {
       await registration.#register(signal);
@@ -36,8 +40,11 @@ export class Registration implements AsyncDisposable {
     return registration;
   }
 
-  private constructor(connection: Connection, component: string | undefined,
-    params: RegisterParams) {
+  private constructor(
+    connection: Connection,
+    component: string | undefined,
+    params: RegisterParams,
+  ) {
     this.#connection = connection;
     this.#component = component;
     this.#own = new RenewedSession(connection);
@@ -72,12 +79,16 @@ export class Registration implements AsyncDisposable {
   }
 
   async #register(signal?: AbortSignal): Promise<void> {
-    const session = await this.#own.get([signal]), resumes = this.#token || undefined;
-    const { id, token } = await new Services(session, this.#component)
-      .register({ ...this.#instance, resumes }, { signal });
+    const session = await this.#own.get([signal]),
+      resumes = this.#token || undefined;
+    const { id, token } = await new Services(session, this.#component).register(
+      { ...this.#instance, resumes },
+      { signal },
+    );
     if (token === resumes && !this.#isReplaced) {
       this.#connection.log(
-        `another registration has replaced ${this.#subject}, which returns when that one ends`);
+        `another registration has replaced ${this.#subject}, which returns when that one ends`,
+      );
     }
     this.#isReplaced = token === resumes;
     [this.#instance.id, this.#token, this.#session] = [id, token, session];
@@ -85,11 +96,14 @@ export class Registration implements AsyncDisposable {
 
   /** Resumes a registration that is gone. The error `no_node` means that it was deregistered. */
   async #check(): Promise<void> {
-    const session = this.#session, { signal } = this;
+    const session = this.#session,
+      { signal } = this;
     if (session && !session.signal.aborted) {
       try {
-        const current = await new Services(session, this.#component)
-          .get({ service: this.#instance.service, id: this.id }, { signal });
+        const current = await new Services(session, this.#component).get(
+          { service: this.#instance.service, id: this.id },
+          { signal },
+        );
         if (!current.token || current.token === this.#token) {
           this.#instance.weight = current.weight;
           return;
@@ -103,9 +117,11 @@ export class Registration implements AsyncDisposable {
   }
 
   async #keep(): Promise<TroupeError | undefined> {
-    const connection = this.#connection, signals = [this.signal, connection.closed];
-    let lastCode = "", failure: TroupeError | undefined;
-    while (!failure && await sleep(Math.min(1000, connection.sessionTimeoutMs / 4), signals)) {
+    const connection = this.#connection,
+      signals = [this.signal, connection.closed];
+    let lastCode = "",
+      failure: TroupeError | undefined;
+    while (!failure && (await sleep(Math.min(1000, connection.sessionTimeoutMs / 4), signals))) {
       try {
         await this.#check();
         lastCode = "";

@@ -53,26 +53,37 @@ export class Topic<Data = unknown> {
     this.#options = options;
   }
 
-  /** Appends a message once, and returns its offset, or -1 if the server has lost it for a retry. */
+  /** Appends a message once. Returns its offset, or -1 if the server has lost it for a retry. */
   async publish(data: Data, options: PublishOptions & SignalOptions = {}): Promise<number> {
     return (await this.publishMany([{ ...options, data }], options))[0];
   }
 
   /** Appends messages atomically, and returns their offsets. */
-  async publishMany(messages: readonly (PublishOptions & { data: Data })[],
-    options: SignalOptions = {}): Promise<number[]> {
+  async publishMany(
+    messages: readonly (PublishOptions & { data: Data })[],
+    options: SignalOptions = {},
+  ): Promise<number[]> {
     const { format = "json", component } = this.#options;
     if (messages.length === 0) return [];
     try {
-      return (await new Topics(via(this.#connection.shared), component).publish({
-        topic: this.name,
-        messages: messages.map((each) =>
-          ({ data: encodeValue(each.data, format), dedup_id: each.dedupId })),
-      }, options)).offsets;
+      return (
+        await new Topics(via(this.#connection.shared), component).publish(
+          {
+            topic: this.name,
+            messages: messages.map((each) => ({
+              data: encodeValue(each.data, format),
+              dedup_id: each.dedupId,
+            })),
+          },
+          options,
+        )
+      ).offsets;
     } catch (error) {
       if (!isResultGone(error)) throw error;
-      this.#connection.log(`the publish to the topic ${this.name} has succeeded, but its offset ` +
-        "is lost; raise max_retry_bytes of tree.znode");
+      this.#connection.log(
+        `the publish to the topic ${this.name} has succeeded, but its offset ` +
+          "is lost; raise max_retry_bytes of tree.znode",
+      );
       return messages.map(() => -1);
     }
   }
@@ -81,10 +92,16 @@ export class Topic<Data = unknown> {
    * Waits until it is the group's active consumer, and then calls `handler` for each message, in
    * order. An error of the handler ends it, and the next consumer begins with the same message.
    */
-  consume(group: string, handler: (record: TopicRecord<Data>) => unknown,
-    options: TopicConsumerOptions = {}): Promise<void> {
-    return new Consumer(this.#connection, { topic: this.name, group },
-      { ...this.#options, ...options }).run(handler as (record: TopicRecord<unknown>) => unknown);
+  consume(
+    group: string,
+    handler: (record: TopicRecord<Data>) => unknown,
+    options: TopicConsumerOptions = {},
+  ): Promise<void> {
+    return new Consumer(
+      this.#connection,
+      { topic: this.name, group },
+      { ...this.#options, ...options },
+    ).run(handler as (record: TopicRecord<unknown>) => unknown);
   }
 }
 
@@ -114,8 +131,11 @@ class Consumer {
   #committing?: Promise<void>;
   #commitTimer?: NodeJS.Timeout;
 
-  constructor(connection: Connection, names: { topic: string; group: string },
-    options: TopicConsumerOptions & HandleOptions) {
+  constructor(
+    connection: Connection,
+    names: { topic: string; group: string },
+    options: TopicConsumerOptions & HandleOptions,
+  ) {
     this.#connection = connection;
     this.#names = names;
     this.#options = options;
@@ -126,20 +146,29 @@ class Consumer {
 
   async run(handler: (record: TopicRecord<unknown>) => unknown): Promise<void> {
     using stopping = this.#stopping;
-    const { signal } = stopping, { format = "json" } = this.#options;
+    const { signal } = stopping,
+      { format = "json" } = this.#options;
     try {
       while (!signal.aborted) {
         const term = this.#term;
         const message = term && isLive(term) && !isTurnOver() && term.fetched.shift();
         if (message) {
           const { offset, time_ms: timeMs } = message;
-          await handler({ data: decodeValue(message.data, format), offset, timeMs, token: term.token });
+          await handler({
+            data: decodeValue(message.data, format),
+            offset,
+            timeMs,
+            token: term.token,
+          });
           this.#advance(term, offset + 1);
         } else if (term && isLive(term) && term.fetched.length > 0) {
           await nextTurn();
         } else {
-          await this.#connection.retry(this.#subject, [signal], () => this.#poll())
-            .catch((error: unknown) => { if (!signal.aborted) throw error; });
+          await this.#connection
+            .retry(this.#subject, [signal], () => this.#poll())
+            .catch((error: unknown) => {
+              if (!signal.aborted) throw error;
+            });
         }
       }
     } catch (error) {
@@ -153,7 +182,10 @@ class Consumer {
   }
 
   #calls(sender: Session | RenewedSession, endWait?: AbortSignal): Topics {
-    return new Topics(via(sender, { isUrgent: true, endWait, isIdle: true }), this.#options.component);
+    return new Topics(
+      via(sender, { isUrgent: true, endWait, isIdle: true }),
+      this.#options.component,
+    );
   }
 
   #advance(term: Term, position: number): void {
@@ -163,48 +195,75 @@ class Consumer {
 
   /** Makes the next call on the way to a message. */
   async #poll(): Promise<void> {
-    const term = this.#term, { signal } = this.#stopping;
+    const term = this.#term,
+      { signal } = this.#stopping;
     if (!term) return this.#join();
     if (isLive(term)) {
       void this.#commitAll();
       return this.#fetch(term).catch((error: unknown) => this.#recover(term, error));
     }
     await this.#commitAll();
-    if (!term.isFenced) { // The server may still keep the lost session.
+    if (!term.isFenced) {
+      // The server may still keep the lost session.
       await this.#calls(this.#own).leave({ ...this.#names, token: term.token }, { signal });
     }
     this.#term = undefined;
   }
 
   async #join(): Promise<void> {
-    const { signal } = this.#stopping, session = await this.#own.get([signal]);
+    const { signal } = this.#stopping,
+      session = await this.#own.get([signal]);
     const { name = `${plainName(hostname())}-${process.pid}`, from, takeover } = this.#options;
     // A rejoin must not fence a successor, nor skip messages if a restore has lost the group.
-    const { active, token, offset } = await this.#calls(session).join({
-      ...this.#names, consumer: name, wait_ms: POLL_MS,
-      ...this.#hasJoined ? { from: "earliest" } : { from: from ?? "earliest", takeover },
-    }, { signal });
+    const { active, token, offset } = await this.#calls(session).join(
+      {
+        ...this.#names,
+        consumer: name,
+        wait_ms: POLL_MS,
+        ...(this.#hasJoined ? { from: "earliest" } : { from: from ?? "earliest", takeover }),
+      },
+      { signal },
+    );
     if (!active) return;
     if (this.#hasJoined) this.#warn(`has joined again at offset ${offset}`);
     this.#hasJoined = true;
-    this.#term = { session, token, fetched: [], position: offset, committed: offset, isFenced: false };
+    this.#term = {
+      session,
+      token,
+      fetched: [],
+      position: offset,
+      committed: offset,
+      isFenced: false,
+    };
   }
 
   async #fetch(term: Term): Promise<void> {
-    const start = now(), { signal } = this.#stopping;
-    const { messages, missed } = await this.#calls(term.session, signal).fetch({
-      ...this.#names, token: term.token, offset: term.position, max: this.#batch.count,
-      wait_ms: POLL_MS,
-    }, { signal }).catch((error: unknown) => {
-      if (isInterruption(error)) this.#batch.failed();
-      throw error;
-    });
+    const start = now(),
+      { signal } = this.#stopping;
+    const { messages, missed } = await this.#calls(term.session, signal)
+      .fetch(
+        {
+          ...this.#names,
+          token: term.token,
+          offset: term.position,
+          max: this.#batch.count,
+          wait_ms: POLL_MS,
+        },
+        { signal },
+      )
+      .catch((error: unknown) => {
+        if (isInterruption(error)) this.#batch.failed();
+        throw error;
+      });
     this.#batch.arrived(messages.length, dataBytes(messages), since(start));
     if (missed > 0) {
       const loss = `the retention has deleted ${missed} messages from offset ${term.position}`;
       if (!this.#options.skipMissed) {
-        throw new TroupeError("messages_missed", `${this.#subject} cannot continue: ${loss}; move ` +
-          "the group's cursor with `troupe topic seek`, or set skipMissed");
+        throw new TroupeError(
+          "messages_missed",
+          `${this.#subject} cannot continue: ${loss}; move ` +
+            "the group's cursor with `troupe topic seek`, or set skipMissed",
+        );
       }
       this.#warn(`continues, although ${loss}`);
       this.#advance(term, term.position + missed);
@@ -219,31 +278,41 @@ class Consumer {
     this.#commitTimer = undefined;
     const term = this.#term;
     if (!term || term.position === term.committed) return;
-    await (this.#committing = this.#commit(term).catch((error: unknown) => {
-      term.committed = term.position;
-      this.#failure ??= { error };
-      this.#stopping.abort();
-    }).finally(() => { this.#committing = undefined; }));
+    await (this.#committing = this.#commit(term)
+      .catch((error: unknown) => {
+        term.committed = term.position;
+        this.#failure ??= { error };
+        this.#stopping.abort();
+      })
+      .finally(() => {
+        this.#committing = undefined;
+      }));
   }
 
   /** Waits for an outage to end, but in a drain only for one session timeout. */
   async #commit(term: Term): Promise<void> {
     using limit = new Linked([this.#stopping.signal], this.#connection.sessionTimeoutMs);
-    const { signal } = limit, offset = term.position;
+    const { signal } = limit,
+      offset = term.position;
     const risk = `so the messages from offset ${term.committed} on may be delivered again`;
     try {
       // The token stays valid until the server ends its session, so a new session can commit.
-      await this.#connection.retry(this.#subject, [signal], () => this.#calls(this.#own)
-        .commit({ ...this.#names, token: term.token, offset }, { signal })
-        .catch(async (error: unknown) => {
-          await this.#recover(term, error);
-          this.#warn(`could not commit, ${risk}`);
-        }));
+      await this.#connection.retry(this.#subject, [signal], () =>
+        this.#calls(this.#own)
+          .commit({ ...this.#names, token: term.token, offset }, { signal })
+          .catch(async (error: unknown) => {
+            await this.#recover(term, error);
+            this.#warn(`could not commit, ${risk}`);
+          }),
+      );
       term.committed = offset;
     } catch (cause) {
       if (!signal.aborted) throw cause;
-      throw new TroupeError("outcome_unknown",
-        `${this.#subject} has stopped in an outage, ${risk}: ${messageOf(cause)}`, { cause });
+      throw new TroupeError(
+        "outcome_unknown",
+        `${this.#subject} has stopped in an outage, ${risk}: ${messageOf(cause)}`,
+        { cause },
+      );
     }
   }
 
@@ -251,8 +320,14 @@ class Consumer {
   async #recover(term: Term, error: unknown): Promise<void> {
     if (!hasCode(error, "fenced")) throw error;
     if ((error as TroupeError).path !== "/zookeeper/restores") {
-      await term.session.confirm().then(() => { throw error; },
-        (reason: unknown) => { if (!isSessionLoss(reason)) throw reason; });
+      await term.session.confirm().then(
+        () => {
+          throw error;
+        },
+        (reason: unknown) => {
+          if (!isSessionLoss(reason)) throw reason;
+        },
+      );
     } else if (!term.isFenced) {
       this.#warn("joins again after a restore, so messages and offsets may repeat");
     }

@@ -38,7 +38,9 @@ interface Transaction {
 
 /** @internal Yields only whole transactions, because the server repeats an interrupted one. */
 export async function* transactionsIn(chunks: AsyncIterable<string>): AsyncGenerator<Transaction> {
-  let rest = "", fields = new Map<string, string>(), events: WatchEvent[] = [];
+  let rest = "",
+    fields = new Map<string, string>(),
+    events: WatchEvent[] = [];
   for await (const chunk of chunks) {
     const lines = chunk.split("\n");
     lines[0] = rest + lines[0];
@@ -49,12 +51,16 @@ export async function* transactionsIn(chunks: AsyncIterable<string>): AsyncGener
         fields.set(name, line.slice(name.length + 1).trim());
         continue;
       }
-      const kind = fields.get("event"), data = fields.get("data"), id = fields.get("id");
+      const kind = fields.get("event"),
+        data = fields.get("data"),
+        id = fields.get("id");
       fields = new Map();
       if (kind === "error") throw problemFrom(data ?? "", 200);
       if (data && (kind === undefined || kind === "skipped")) {
-        const event = decode(JSON.parse(data) as Record<string, unknown>,
-          { data: "bytes", zxid: "uint" }) as WatchEvent;
+        const event = decode(JSON.parse(data) as Record<string, unknown>, {
+          data: "bytes",
+          zxid: "uint",
+        }) as WatchEvent;
         events.push(kind ? { ...event, type: kind } : event);
       }
       if (id === undefined) continue;
@@ -77,10 +83,15 @@ export class Watch implements AsyncIterable<WatchEvent>, Disposable {
 
   /** @internal */
   static async open(connection: Connection, path: string, options: WatchOptions): Promise<Watch> {
-    const watch = new Watch(connection, path, options), start = now();
+    const watch = new Watch(connection, path, options),
+      start = now();
     try {
-      await connection.retry(watch.#subject, [watch.#ending.signal], () => watch.#receive(),
-        (error) => isInterruption(error) && since(start) < connection.transport.timeoutMs);
+      await connection.retry(
+        watch.#subject,
+        [watch.#ending.signal],
+        () => watch.#receive(),
+        (error) => isInterruption(error) && since(start) < connection.transport.timeoutMs,
+      );
       return watch;
     } catch (error) {
       watch.close();
@@ -98,7 +109,7 @@ export class Watch implements AsyncIterable<WatchEvent>, Disposable {
   }
 
   /** After the error `overrun`, read the znodes again and start a new watch. */
-  async* [Symbol.asyncIterator](): AsyncGenerator<WatchEvent, void> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<WatchEvent, void> {
     const { signal } = this.#ending;
     try {
       while (!signal.aborted) {
@@ -126,7 +137,7 @@ export class Watch implements AsyncIterable<WatchEvent>, Disposable {
 
   /** Waits for one transaction. After an error, the next call resumes the watch. */
   async #receive(): Promise<void> {
-    const { transactions, login } = this.#stream ??= await this.#connect();
+    const { transactions, login } = (this.#stream ??= await this.#connect());
     try {
       const next = await transactions.next();
       if (next.done) throw new TroupeError("unavailable", "the stream of changes has ended");
@@ -143,7 +154,9 @@ export class Watch implements AsyncIterable<WatchEvent>, Disposable {
 
   async #connect(): Promise<{ transactions: AsyncGenerator<Transaction>; login: string }> {
     const { stream, login, route } = await this.#connection.send({
-      method: "GET", isStream: true, signals: [this.#ending.signal],
+      method: "GET",
+      isStream: true,
+      signals: [this.#ending.signal],
       target: this.#target + (this.#after === undefined ? "" : `&after=${this.#after}`),
     });
     if (!stream) throw problemFrom("", 200);
@@ -158,7 +171,7 @@ export class Watch implements AsyncIterable<WatchEvent>, Disposable {
   }
 
   /** The timer runs only during a read, so a slow consumer is not taken for silence. */
-  async* #chunksOf(stream: IncomingMessage, onSilence: () => void): AsyncGenerator<string> {
+  async *#chunksOf(stream: IncomingMessage, onSilence: () => void): AsyncGenerator<string> {
     const limit = MAX_SILENCE_MS + this.#connection.transport.timeoutMs;
     let timer = setTimeout(onSilence, limit);
     try {

@@ -14,10 +14,16 @@ function block(ms: number): void {
 }
 
 test("a blocked event loop loses a lock at once, but repeats no task", options, async () => {
-  const warnings: string[] = [], name = randomUUID();
-  await using troupe =
-    await connect({ servers, sessionTimeout: "4s", log: (line) => warnings.push(line) });
-  const lock = await troupe.lock(name), { signal } = lock, job = await troupe.job(name).define();
+  const warnings: string[] = [],
+    name = randomUUID();
+  await using troupe = await connect({
+    servers,
+    sessionTimeout: "4s",
+    log: (line) => warnings.push(line),
+  });
+  const lock = await troupe.lock(name),
+    { signal } = lock,
+    job = await troupe.job(name).define();
   const worker = job.worker({}, (task) => {
     block(4100);
     return { attempt: task.attempt, isLost: signal.aborted };
@@ -39,7 +45,8 @@ test("a result that JSON cannot express fails its task once", options, async () 
 });
 
 test("many concurrent calls share a few connections and one signal", options, async (context) => {
-  const warn = context.mock.method(process, "emitWarning"), { signal } = new AbortController();
+  const warn = context.mock.method(process, "emitWarning"),
+    { signal } = new AbortController();
   await using troupe = await connect({ servers, timeout: "1m" });
   const queue = troupe.queue(randomUUID());
   const puts = Array.from({ length: 300 }, (_, number) => queue.put(number, { signal }));
@@ -52,13 +59,21 @@ test("many concurrent calls share a few connections and one signal", options, as
 
 for (const ending of ["await worker.stop();", "await troupe.close();"]) {
   test(`the process exits after ${ending}`, options, async () => {
-    const { stderr } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", `
+    const { stderr } = await promisify(execFile)(
+      process.execPath,
+      [
+        "--input-type=module",
+        "-e",
+        `
       import { connect } from "${import.meta.resolve("../src/index.ts")}";
       const troupe = await connect({ servers: "${servers}" });
       await (await troupe.lock("${randomUUID()}")).release();
       const job = await troupe.job("${randomUUID()}").define(), worker = job.worker({}, () => 1);
       await (await job.start()).wait({ timeout: "1h" });
-      ${ending}`], { timeout: 100_000 });
+      ${ending}`,
+      ],
+      { timeout: 100_000 },
+    );
     assert.equal(stderr, "");
   });
 }

@@ -38,19 +38,37 @@ export class Target {
     if (component === undefined && recipeType) this.#recipeType = recipeType;
   }
 
-  recipe<Result>(name: string, params: object, shape: Shape | undefined,
-    options?: CallOptions): Promise<Result> {
-    return this.#send({
-      method: "POST", target: this.#prefix + encodeURIComponent(name), params: { ...params },
-      keyed: true, recipeType: this.#recipeType, signal: options?.signal,
-    }, shape);
+  recipe<Result>(
+    name: string,
+    params: object,
+    shape: Shape | undefined,
+    options?: CallOptions,
+  ): Promise<Result> {
+    return this.#send(
+      {
+        method: "POST",
+        target: this.#prefix + encodeURIComponent(name),
+        params: { ...params },
+        keyed: true,
+        recipeType: this.#recipeType,
+        signal: options?.signal,
+      },
+      shape,
+    );
   }
 
   /** The fields fill the {names} in `path`. The others become the query of a GET, or the body. */
-  async route<Result>(method: string, path: string, keyed: boolean, params: object,
-    shape: Shape | undefined, options?: CallOptions): Promise<Result> {
+  async route<Result>(
+    method: string,
+    path: string,
+    keyed: boolean,
+    params: object,
+    shape: Shape | undefined,
+    options?: CallOptions,
+  ): Promise<Result> {
     const fields = new Map<string, unknown>(
-      Object.entries(params).filter(([, value]) => value !== undefined));
+      Object.entries(params).filter(([, value]) => value !== undefined),
+    );
     let target = path.replace(/\{(\w+)\}/g, (_, name: string) => {
       const segment = fields.has(name) ? String(fields.get(name)) : "";
       if (/^\.{0,2}$/.test(segment)) {
@@ -60,11 +78,17 @@ export class Target {
       return encodeURIComponent(segment);
     });
     if (method === "GET" && fields.size > 0) {
-      target += "?" + [...fields]
-        .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join("&");
+      target +=
+        "?" +
+        [...fields]
+          .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`)
+          .join("&");
     }
     const body = method === "GET" || fields.size === 0 ? undefined : Object.fromEntries(fields);
-    return await this.#send({ method, target, params: body, keyed, signal: options?.signal }, shape);
+    return await this.#send(
+      { method, target, params: body, keyed, signal: options?.signal },
+      shape,
+    );
   }
 
   async #send<Result>(call: Call, shape: Shape | undefined): Promise<Result> {

@@ -9,7 +9,7 @@ export interface Shape {
 type Fields = Record<string, unknown>;
 
 function hasBinary(value: unknown): boolean {
-  return value instanceof Uint8Array || Array.isArray(value) && value.some(hasBinary);
+  return value instanceof Uint8Array || (Array.isArray(value) && value.some(hasBinary));
 }
 
 function base64(value: unknown): unknown {
@@ -18,7 +18,7 @@ function base64(value: unknown): unknown {
 }
 
 function toWire(value: unknown): unknown {
-  if (typeof value === "bigint" || typeof value === "number" && !Number.isFinite(value)) {
+  if (typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))) {
     return String(value);
   }
   if (typeof value !== "object" || value === null) return value;
@@ -49,7 +49,8 @@ function fromWire(value: unknown, kind: Shape[string], isBase64: boolean): unkno
 /** Converts the fields of a parsed result in place. */
 export function decode(fields: Fields, shape: Shape): unknown {
   for (const name in shape) {
-    const kind = shape[name], isBase64 = kind === "bytes" && `${name}_base64` in fields;
+    const kind = shape[name],
+      isBase64 = kind === "bytes" && `${name}_base64` in fields;
     const value = fields[isBase64 ? `${name}_base64` : name];
     if (isBase64) Reflect.deleteProperty(fields, `${name}_base64`);
     if (value !== undefined) fields[name] = fromWire(value, kind, isBase64);
@@ -63,5 +64,6 @@ export function parse(body: Buffer): Fields {
   const text = body.toString();
   if (!/[:,[] ?-?\d{16}/.test(text)) return JSON.parse(text) as Fields;
   return JSON.parse(text, (_, value: unknown, { source = "" }: { source?: string } = {}) =>
-    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value) as Fields;
+    /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value,
+  ) as Fields;
 }

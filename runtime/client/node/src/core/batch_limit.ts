@@ -20,7 +20,7 @@ export class BatchLimit {
     if (bytes <= SMALL_BATCH_BYTES || durationMs <= this.#targetMs / 2) {
       this.count = Math.min(Math.max(this.count, 2 * count), this.#maximum);
     } else if (durationMs > this.#targetMs) {
-      this.count = Math.floor(count * this.#targetMs / durationMs) || 1;
+      this.count = Math.floor((count * this.#targetMs) / durationMs) || 1;
     }
   }
 

@@ -30,8 +30,9 @@ export interface Sender {
 export function via(sender: Sender, settings: Partial<Request> = {}): Caller {
   return {
     async invoke({ signal, ...call }) {
-      const signals = [signal, ...settings.signals ?? []];
-      return (await sender.send({ ...call, callingTask: callingTask(), ...settings, signals })).body;
+      const signals = [signal, ...(settings.signals ?? [])];
+      return (await sender.send({ ...call, callingTask: callingTask(), ...settings, signals }))
+        .body;
     },
   };
 }
@@ -58,16 +59,22 @@ export class Connection implements Sender {
   log(message: string): void {
     try {
       this.#log(`troupe: ${message}`);
-    } catch { /* A broken logger must not end a worker. */ }
+    } catch {
+      /* A broken logger must not end a worker. */
+    }
   }
 
   send(request: Request): Promise<Answer> {
-    return this.transport.send({ ...request, signals: [this.closed, ...request.signals ?? []] });
+    return this.transport.send({ ...request, signals: [this.closed, ...(request.signals ?? [])] });
   }
 
   /** Repeats `action` through an outage. After an abort, it throws the action's last error. */
-  async retry<T>(subject: string, signals: Signals, action: () => Promise<T>,
-    isCurable = isInterruption): Promise<T> {
+  async retry<T>(
+    subject: string,
+    signals: Signals,
+    action: () => Promise<T>,
+    isCurable = isInterruption,
+  ): Promise<T> {
     // A new leader keeps a lost session's znodes for one timeout. The helper must be back by then.
     const ceiling = Math.min(2000, this.sessionTimeoutMs / 4);
     for (let backoff = 100, start: number | undefined; ; backoff = Math.min(2 * backoff, ceiling)) {
@@ -78,11 +85,15 @@ export class Connection implements Sender {
       } catch (error) {
         if (!isCurable(error) || firstAborted(signals)) throw error;
         if (start === undefined) this.log(`${subject} is reconnecting: ${messageOf(error)}`);
-        if (since(start ??= now()) >= (this.#maxOutageMs ?? Infinity)) {
-          throw new TroupeError("max_outage_exceeded", `${subject} could not reconnect within ` +
-            `${String(this.#maxOutageMs)} ms: ${messageOf(error)}`, { cause: error, inDoubt: true });
+        if (since((start ??= now())) >= (this.#maxOutageMs ?? Infinity)) {
+          throw new TroupeError(
+            "max_outage_exceeded",
+            `${subject} could not reconnect within ` +
+              `${String(this.#maxOutageMs)} ms: ${messageOf(error)}`,
+            { cause: error, inDoubt: true },
+          );
         }
-        if (!await sleep(jitter(backoff), [this.closed, ...signals])) {
+        if (!(await sleep(jitter(backoff), [this.closed, ...signals]))) {
           this.closed.throwIfAborted();
           throw error;
         }

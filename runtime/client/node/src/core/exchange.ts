@@ -36,10 +36,14 @@ export class Exchange {
       onEnd(result);
     };
     const { server, agent } = route;
-    const request = this.#request = (server.isSecure ? https : http).request({
-      agent, host: server.host, port: server.port, method: outgoing.method,
-      path: server.prefix + outgoing.target, headers: outgoing.headers,
-    });
+    const request = (this.#request = (server.isSecure ? https : http).request({
+      agent,
+      host: server.host,
+      port: server.port,
+      method: outgoing.method,
+      path: server.prefix + outgoing.target,
+      headers: outgoing.headers,
+    }));
     request.on("error", end).on("socket", (socket) => {
       this.wasSent = request.reusedSocket;
       if (this.wasSent) return;
@@ -57,8 +61,13 @@ export class Exchange {
         end({ status, headers, body: Buffer.alloc(0), stream: response });
         return;
       }
-      response.on("data", (chunk: Buffer) => { chunks.push(chunk); this.receivedAt = now(); });
-      response.on("end", () => { end({ status, headers, body: Buffer.concat(chunks) }); });
+      response.on("data", (chunk: Buffer) => {
+        chunks.push(chunk);
+        this.receivedAt = now();
+      });
+      response.on("end", () => {
+        end({ status, headers, body: Buffer.concat(chunks) });
+      });
     });
     request.end(outgoing.body);
   }

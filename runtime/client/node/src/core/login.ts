@@ -12,8 +12,10 @@ function read(file: string, subject: string): string {
   try {
     return readFileSync(file, "utf8");
   } catch (error) {
-    throw new TroupeError("bad_request",
-      `${subject} cannot be read: ${String((error as NodeJS.ErrnoException).code)}`);
+    throw new TroupeError(
+      "bad_request",
+      `${subject} cannot be read: ${String((error as NodeJS.ErrnoException).code)}`,
+    );
   }
 }
 
@@ -28,8 +30,10 @@ export function withTrust(tls: SecureContextOptions = {}): SecureContextOptions 
   if (tls.ca || !file || isTlsSwitchedOff()) return tls;
   const ca = read(file, "the file of TROUPE_TLS_CA");
   if (ca.includes("-----BEGIN CERTIFICATE-----")) return { ...tls, ca };
-  throw new TroupeError("bad_request",
-    `TROUPE_TLS_CA: ${file} has no PEM certificate; name the CA's file`);
+  throw new TroupeError(
+    "bad_request",
+    `TROUPE_TLS_CA: ${file} has no PEM certificate; name the CA's file`,
+  );
 }
 
 /** The client's password or token. The fields are private, so `console.log` omits them. */

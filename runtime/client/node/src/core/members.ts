@@ -28,10 +28,17 @@ export class Server {
     const hasScheme = entry.includes("://");
     const url = URL.parse(hasScheme ? entry : `${hasTls ? "https" : "http"}://${entry}`);
     this.prefix = url?.pathname.replace(/\/+$/, "") ?? "";
-    if (!url || !/^https?:$/.test(url.protocol) || this.prefix === "/v1" ||
-        url.username + url.password + url.search + url.hash) {
-      throw new TroupeError("bad_request", `entry ${number} of servers must be ` +
-        "http[s]://HOST:PORT[/PREFIX], without /v1 and without credentials");
+    if (
+      !url ||
+      !/^https?:$/.test(url.protocol) ||
+      this.prefix === "/v1" ||
+      url.username + url.password + url.search + url.hash
+    ) {
+      throw new TroupeError(
+        "bad_request",
+        `entry ${number} of servers must be ` +
+          "http[s]://HOST:PORT[/PREFIX], without /v1 and without credentials",
+      );
     }
     this.url = url.origin + this.prefix;
     this.isSecure = url.protocol === "https:";
@@ -42,9 +49,12 @@ export class Server {
     }
     const isLocal = /^(localhost|127\.\d+\.\d+\.\d+|::1)$/.test(this.host);
     if (!this.isSecure && hasLogin && !isLocal && !hasScheme && !isTlsSwitchedOff()) {
-      throw new TroupeError("bad_request", `a token or password is not sent to ${url.host} ` +
-        `without TLS, because it could be read on the network; write https://${url.host}, or ` +
-        `allow plain text with http://${url.host} or TROUPE_TLS=false`);
+      throw new TroupeError(
+        "bad_request",
+        `a token or password is not sent to ${url.host} ` +
+          `without TLS, because it could be read on the network; write https://${url.host}, or ` +
+          `allow plain text with http://${url.host} or TROUPE_TLS=false`,
+      );
     }
   }
 
@@ -59,7 +69,8 @@ export class Server {
         callback(this.addresses.length ? null : error, rotated(this.addresses, skip));
       };
       const timer = this.addresses.length
-        ? setTimeout(answer, LOOKUP_PATIENCE_MS, null) : undefined;
+        ? setTimeout(answer, LOOKUP_PATIENCE_MS, null)
+        : undefined;
       dns.lookup(host, { all: true }, (error, found) => {
         if (!error) {
           const known = this.addresses.map((each) => each.address);
@@ -101,8 +112,9 @@ export class Members {
   constructor(options: ConnectOptions, hasLogin: boolean) {
     const given = options.servers ?? "127.0.0.1:2180";
     const entries = (typeof given === "string" ? given : given.join(",")).split(",");
-    this.servers = entries.map((entry, index) =>
-      new Server(entry.trim(), index + 1, options.tls !== undefined, hasLogin));
+    this.servers = entries.map(
+      (entry, index) => new Server(entry.trim(), index + 1, options.tls !== undefined, hasLogin),
+    );
     if (this.servers.some((server) => server.isSecure)) {
       this.#secureContext = createSecureContext(withTrust(options.tls));
     }
@@ -140,7 +152,10 @@ export class Members {
   #route(turn: number, skip: number, keepAlive: boolean): Route {
     const server = this.servers[turn % this.servers.length];
     const settings = {
-      keepAlive, timeout: IDLE_CONNECTION_MS, autoSelectFamily: true, lookup: server.lookup(skip),
+      keepAlive,
+      timeout: IDLE_CONNECTION_MS,
+      autoSelectFamily: true,
+      lookup: server.lookup(skip),
     };
     const agent = server.isSecure
       ? new https.Agent({ ...settings, secureContext: this.#secureContext })

@@ -44,7 +44,9 @@ export class Overlap {
 
   /** Starts an attempt, and returns its result or, for a read, that of an earlier one. */
   attempt(route: Route, attempt: Attempt): Promise<Answer | Error> {
-    const request = this.#request, transport = this.#transport, signals = request.signals ?? [];
+    const request = this.#request,
+      transport = this.#transport,
+      signals = request.signals ?? [];
     const { waitMs, patienceMs, endWait } = attempt;
     if (this.#open.length > MAX_EARLIER_ATTEMPTS) {
       this.#open.splice(1, 1)[0].drop(); // The oldest is the most likely to have arrived.
@@ -54,7 +56,8 @@ export class Overlap {
       this.#onEnd?.(newest, result, newest.startedAt + waitMs);
     });
     this.#open.push(newest);
-    const start = newest.startedAt, outcome = Promise.withResolvers<Answer | Error>();
+    const start = newest.startedAt,
+      outcome = Promise.withResolvers<Answer | Error>();
     let overdueAt = start + waitMs + patienceMs;
     let isExpected = false; // An earlier attempt has shown when the newest one's response is due.
 
@@ -74,9 +77,15 @@ export class Overlap {
       } else if (now() >= overdueAt) {
         finish(SILENT);
         transport.members.failOver(route, true);
-      } else if (isRepeatable(request) && !isExpected && (endWait?.aborted ||
-          route.silence.signal.aborted || waitMs > 0 && route.isLeft || waitMs > IDLE_WAIT_MS &&
-          since(start) >= Math.min(3 * transport.timeoutMs, MAX_RENEWAL_MS))) {
+      } else if (
+        isRepeatable(request) &&
+        !isExpected &&
+        (endWait?.aborted ||
+          route.silence.signal.aborted ||
+          (waitMs > 0 && route.isLeft) ||
+          (waitMs > IDLE_WAIT_MS &&
+            since(start) >= Math.min(3 * transport.timeoutMs, MAX_RENEWAL_MS)))
+      ) {
         finish(SUPERSEDED);
       } else if (transport.confirmedAt - start >= transport.timeoutMs) {
         // No server acknowledges a wait, so the evidence is the success of a much later request.
@@ -88,7 +97,7 @@ export class Overlap {
 
     this.#onEnd = (exchange, result, waitEnd) => {
       const isAnswer = result instanceof TroupeError ? isFinal(result) : !(result instanceof Error);
-      if (exchange === newest || isAnswer && !isWrite(request)) {
+      if (exchange === newest || (isAnswer && !isWrite(request))) {
         finish(result);
       } else if (isAnswer) {
         overdueAt = now() + Math.max(start - waitEnd, 0) + patienceMs;

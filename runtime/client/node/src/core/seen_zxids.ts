@@ -23,6 +23,9 @@ export class SeenZxids {
 
   /** Returns the Troupe-Last-Zxid of a session that was opened at `mark`. */
   since(mark: number): string {
-    return this.#entries.filter((entry) => entry.mark > mark).map((entry) => entry.zxid).join();
+    return this.#entries
+      .filter((entry) => entry.mark > mark)
+      .map((entry) => entry.zxid)
+      .join();
   }
 }

@@ -11,14 +11,19 @@ export const CLOSE_TIMEOUT_MS = 3000;
 const SETTLE_MS = 10_000;
 const SPARE_KEEPALIVES = 10; // At most so many start in the second half of a session's timeout.
 const KEEPALIVE: Request = {
-  method: "POST", target: "/v1/sessions/keepalive", isIdempotent: true, isUrgent: true,
+  method: "POST",
+  target: "/v1/sessions/keepalive",
+  isIdempotent: true,
+  isUrgent: true,
 };
 
 /** Returns whether the result of a call lasts only as long as its session. */
 function isGrant({ target, params }: Request): boolean {
   const method = /^\/v1\/recipes\/[^/]+\/(\w+)$/.exec(target)?.[1] ?? "";
-  return method === "acquire" ? params?.locks !== undefined
-    : method === "take" ? params?.release_with_session === true
+  return method === "acquire"
+    ? params?.locks !== undefined
+    : method === "take"
+      ? params?.release_with_session === true
       : ["acquire_permits", "assignment", "enter", "join"].includes(method);
 }
 
@@ -43,8 +48,11 @@ export class Session implements Caller {
   static async open(connection: Connection): Promise<Session> {
     // A session that a lost response leaves behind owns nothing, and expires.
     const answer = await connection.send({
-      method: "POST", target: "/v1/sessions", params: { timeout_ms: connection.sessionTimeoutMs },
-      isIdempotent: true, isUrgent: true,
+      method: "POST",
+      target: "/v1/sessions",
+      params: { timeout_ms: connection.sessionTimeoutMs },
+      isIdempotent: true,
+      isUrgent: true,
     });
     connection.transport.disturbedAt = now();
     const session = new Session(connection, answer);
@@ -54,11 +62,16 @@ export class Session implements Caller {
   }
 
   private constructor(connection: Connection, answer: Answer) {
-    const opened = JSON.parse(answer.body.toString()) as
-      { id: string; token: string; timeout_ms: number };
+    const opened = JSON.parse(answer.body.toString()) as {
+      id: string;
+      token: string;
+      timeout_ms: number;
+    };
     this.id = BigInt(opened.id);
     this.timeoutMs = opened.timeout_ms;
-    this.signal = checked(this.#ending.signal, () => { this.#check(); });
+    this.signal = checked(this.#ending.signal, () => {
+      this.#check();
+    });
     this.#connection = connection;
     this.#header = { token: opened.token, mark: connection.transport.seen.mark };
     this.#confirmedAt = answer.sentAt;
@@ -76,19 +89,27 @@ export class Session implements Caller {
   async send(request: Request): Promise<Answer> {
     const { transport } = this.#connection;
     // With a longer timeout, the keepalives would notice a silent member later than polls do.
-    if (request.isIdle && request.endWait && request.params?.wait_ms &&
-        this.timeoutMs <= transport.timeoutMs && since(transport.disturbedAt) >= SETTLE_MS) {
+    if (
+      request.isIdle &&
+      request.endWait &&
+      request.params?.wait_ms &&
+      this.timeoutMs <= transport.timeoutMs &&
+      since(transport.disturbedAt) >= SETTLE_MS
+    ) {
       request = { ...request, params: { ...request.params, wait_ms: IDLE_WAIT_MS } };
     }
     let answer: Answer;
     try {
       answer = await transport.send({
-        ...request, session: this.#header, signals: [this.signal, ...request.signals ?? []],
+        ...request,
+        session: this.#header,
+        signals: [this.signal, ...(request.signals ?? [])],
       });
     } catch (error) {
       if (error instanceof TroupeError && (isSessionLoss(error) || error.code === "auth_failed")) {
-        this.#end(new TroupeError(isSessionLoss(error) ? "session_expired" : error.code,
-          error.message));
+        this.#end(
+          new TroupeError(isSessionLoss(error) ? "session_expired" : error.code, error.message),
+        );
       }
       throw error;
     }
@@ -100,7 +121,7 @@ export class Session implements Caller {
 
   /** @internal Restarts the timeout. A recipe may notice the session's end before the client. */
   async confirm(signals: Signals = []): Promise<void> {
-    const answer = await this.send({ ...KEEPALIVE, limitMs: this.timeoutMs * 2 / 3, signals });
+    const answer = await this.send({ ...KEEPALIVE, limitMs: (this.timeoutMs * 2) / 3, signals });
     this.#extend(answer.sentAt);
     this.signal.throwIfAborted();
   }
@@ -109,8 +130,13 @@ export class Session implements Caller {
   async delete(signal: AbortSignal, limitMs?: number): Promise<void> {
     try {
       await this.#connection.transport.send({
-        method: "DELETE", target: "/v1/sessions", session: this.#header, isIdempotent: true,
-        isUrgent: true, signals: [signal], limitMs,
+        method: "DELETE",
+        target: "/v1/sessions",
+        session: this.#header,
+        isIdempotent: true,
+        isUrgent: true,
+        signals: [signal],
+        limitMs,
       });
     } catch (error) {
       if (!isSessionLoss(error)) throw error;
@@ -120,8 +146,9 @@ export class Session implements Caller {
   /** @internal Waits briefly for the server. If no member confirms the end, the session expires. */
   close(): Promise<void> {
     this.#end(new TroupeError("closed", `session ${this.id} is closed`));
-    return this.#closing ??= this.delete(AbortSignal.timeout(CLOSE_TIMEOUT_MS), CLOSE_TIMEOUT_MS)
-      .catch(() => undefined).finally(() => this.#connection.sessions.delete(this));
+    return (this.#closing ??= this.delete(AbortSignal.timeout(CLOSE_TIMEOUT_MS), CLOSE_TIMEOUT_MS)
+      .catch(() => undefined)
+      .finally(() => this.#connection.sessions.delete(this)));
   }
 
   #remaining(): number {
@@ -136,10 +163,15 @@ export class Session implements Caller {
     if (this.#remaining() > 0) return;
     const delay = Math.round(since(this.#awakeAt) - CHECK_MS);
     if (delay >= this.timeoutMs / 4) this.blockedMs = delay;
-    this.#end(new TroupeError("session_expired", this.blockedMs
-      ? `session ${this.id} has expired, because this process was blocked for at least ` +
-        `${delay} ms and sent no keepalive`
-      : `no member confirmed session ${this.id} for ${this.timeoutMs} ms`));
+    this.#end(
+      new TroupeError(
+        "session_expired",
+        this.blockedMs
+          ? `session ${this.id} has expired, because this process was blocked for at least ` +
+              `${delay} ms and sent no keepalive`
+          : `no member confirmed session ${this.id} for ${this.timeoutMs} ms`,
+      ),
+    );
   }
 
   #end(reason: TroupeError): void {
@@ -148,37 +180,51 @@ export class Session implements Caller {
     if (hasCode(reason, "closed")) return;
     this.#connection.sessions.delete(this);
     if (this.#hasEphemerals) {
-      this.#connection.log(`session ${this.id} is lost, and the server deletes its ephemeral ` +
-        "znodes; create those that you still need again");
+      this.#connection.log(
+        `session ${this.id} is lost, and the server deletes its ephemeral ` +
+          "znodes; create those that you still need again",
+      );
     }
   }
 
   async #keepAlive(): Promise<void> {
-    while (await sleep(this.#remaining() - this.timeoutMs * 2 / 3, [this.signal], true)) {
+    while (await sleep(this.#remaining() - (this.timeoutMs * 2) / 3, [this.signal], true)) {
       await this.confirm().catch(() => sleep(this.timeoutMs / 10, [this.signal], true));
     }
   }
 
   /** Overlaps a late keepalive with others, because a balancer may pick a silent member again. */
   async #supervise(): Promise<void> {
-    const half = this.timeoutMs / 2, interval = half / SPARE_KEEPALIVES, signals = [this.signal];
+    const half = this.timeoutMs / 2,
+      interval = half / SPARE_KEEPALIVES,
+      signals = [this.signal];
     const request = { ...KEEPALIVE, session: this.#header, signals };
-    let number = 0, lastSpare = -Infinity;
-    while (await sleep(Math.min(this.#remaining(), interval, CHECK_MS), signals, true) &&
-        !this.signal.aborted) {
+    let number = 0,
+      lastSpare = -Infinity;
+    while (
+      (await sleep(Math.min(this.#remaining(), interval, CHECK_MS), signals, true)) &&
+      !this.signal.aborted
+    ) {
       this.#awakeAt = now();
       if (this.#remaining() > half || since(lastSpare) < interval * 0.9) continue;
       lastSpare = now();
-      void this.#connection.transport.sendSpare(request, ++number, Math.ceil(half))
-        .then((sentAt) => { this.#extend(sentAt ?? -Infinity); });
+      void this.#connection.transport
+        .sendSpare(request, ++number, Math.ceil(half))
+        .then((sentAt) => {
+          this.#extend(sentAt ?? -Infinity);
+        });
     }
   }
 }
 
 function createsEphemeral(value: unknown): boolean {
-  return typeof value === "object" && value !== null && !(value instanceof Uint8Array) &&
-    ("ephemeral" in value && value.ephemeral === true ||
-      Object.values(value).some(createsEphemeral));
+  return (
+    typeof value === "object" &&
+    value !== null &&
+    !(value instanceof Uint8Array) &&
+    (("ephemeral" in value && value.ephemeral === true) ||
+      Object.values(value).some(createsEphemeral))
+  );
 }
 
 /** @internal Replaces its session when that is lost. */
@@ -199,7 +245,9 @@ export class RenewedSession implements Sender {
     this.#connection.closed.throwIfAborted();
     if (this.last && !this.last.signal.aborted) return this.last;
     if (this.#isClosed) throw new TroupeError("closed", "the session is closed");
-    this.#opening ??= this.#open().finally(() => { this.#opening = undefined; });
+    this.#opening ??= this.#open().finally(() => {
+      this.#opening = undefined;
+    });
     return until(this.#opening, signals);
   }
 
@@ -215,7 +263,7 @@ export class RenewedSession implements Sender {
 
   async #open(): Promise<Session> {
     if (this.#deletesLost) await this.last?.delete(this.#connection.closed);
-    const session = this.last = await Session.open(this.#connection);
+    const session = (this.last = await Session.open(this.#connection));
     if (this.#isClosed) await session.close();
     return session;
   }

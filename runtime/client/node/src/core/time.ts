@@ -15,8 +15,10 @@ export function milliseconds(duration: Duration, option: string): number {
   const parts = typeof duration === "string" ? /^([\d.]+)(ms|s|m|h|d)$/.exec(duration) : null;
   const value = parts ? Number(parts[1]) * UNITS[parts[2]] : duration;
   if (typeof value !== "number" || !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) {
-    throw new RangeError(`${option} is ${duration}; pass milliseconds from 0, or a text such as ` +
-      '"30s", with the unit ms, s, m, h or d');
+    throw new RangeError(
+      `${option} is ${duration}; pass milliseconds from 0, or a text such as ` +
+        '"30s", with the unit ms, s, m, h or d',
+    );
   }
   return Math.ceil(value);
 }
@@ -47,7 +49,7 @@ export function since(start: number): number {
 }
 
 export function jitter(ceiling: number): number {
-  return ceiling * (1 + Math.random()) / 2;
+  return (ceiling * (1 + Math.random())) / 2;
 }
 
 export function firstAborted(signals: Signals): AbortSignal | undefined {
@@ -63,11 +65,19 @@ const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 export function onAbort(signals: Signals, callback: () => void): () => void {
   for (const signal of signals) {
     if (!signal) continue;
-    callbacks.getOrInsertComputed(signal, () => {
-      const all = new Set<() => void>();
-      signal.addEventListener("abort", () => { for (const each of all) each(); }, { once: true });
-      return all;
-    }).add(callback);
+    callbacks
+      .getOrInsertComputed(signal, () => {
+        const all = new Set<() => void>();
+        signal.addEventListener(
+          "abort",
+          () => {
+            for (const each of all) each();
+          },
+          { once: true },
+        );
+        return all;
+      })
+      .add(callback);
   }
   return () => {
     for (const signal of signals) if (signal) callbacks.get(signal)?.delete(callback);
@@ -78,8 +88,18 @@ export function onAbort(signals: Signals, callback: () => void): () => void {
 export function sleep(ms: number, signals: Signals = [], background = false): Promise<boolean> {
   if (firstAborted(signals)) return Promise.resolve(false);
   return new Promise((resolve) => {
-    const timer = setTimeout(() => { forget(); resolve(true); }, Math.max(ms, 0));
-    const forget = onAbort(signals, () => { forget(); clearTimeout(timer); resolve(false); });
+    const timer = setTimeout(
+      () => {
+        forget();
+        resolve(true);
+      },
+      Math.max(ms, 0),
+    );
+    const forget = onAbort(signals, () => {
+      forget();
+      clearTimeout(timer);
+      resolve(false);
+    });
     if (background) timer.unref();
   });
 }
@@ -111,7 +131,10 @@ export class Linked extends AbortController {
       const signal = firstAborted(signals);
       if (!signal) return;
       if (delayMs === 0) this.abort(signal.reason);
-      else this.#timer ??= setTimeout(() => { this.abort(signal.reason); }, delayMs).unref();
+      else
+        this.#timer ??= setTimeout(() => {
+          this.abort(signal.reason);
+        }, delayMs).unref();
     };
     this.#forget = onAbort(signals, check);
     check();
@@ -135,7 +158,11 @@ export function checked(signal: AbortSignal, check: () => void): AbortSignal {
   };
   return Object.defineProperties(signal, {
     aborted: { get: aborted },
-    throwIfAborted: { value() { if (aborted()) throw signal.reason; } },
+    throwIfAborted: {
+      value() {
+        if (aborted()) throw signal.reason;
+      },
+    },
   });
 }
 
@@ -166,8 +193,10 @@ export function isTurnOver(): boolean {
 }
 
 export function nextTurn(): Promise<void> {
-  return comingTurn ??= new Promise((resolve) => setImmediate(() => {
-    [turnStart, comingTurn] = [performance.now(), undefined];
-    resolve();
-  }));
+  return (comingTurn ??= new Promise((resolve) =>
+    setImmediate(() => {
+      [turnStart, comingTurn] = [performance.now(), undefined];
+      resolve();
+    }),
+  ));
 }

@@ -32,8 +32,10 @@ function waitOf(request: Request): number {
 
 /** Returns whether a server can send `error` before it looks for an earlier attempt's record. */
 function mayPrecedeLookup(error: TroupeError): boolean {
-  return [401, 403, 423, 500, 501].includes(error.status) ||
-    hasCode(error, "no_auth", "failed", "unknown_recipe", "unknown_method", "unexpected_response");
+  return (
+    [401, 403, 423, 500, 501].includes(error.status) ||
+    hasCode(error, "no_auth", "failed", "unknown_recipe", "unknown_method", "unexpected_response")
+  );
 }
 
 function isTlsRejection(error: NodeJS.ErrnoException): boolean {
@@ -50,7 +52,8 @@ export class Transport {
   confirmedAt = -Infinity;
   /** The last interrupted attempt or new session. */
   disturbedAt = -Infinity;
-  readonly #userAgent = `troupe-node (${plainName(basename(process.argv[1] ?? "node"))}, pid ` +
+  readonly #userAgent =
+    `troupe-node (${plainName(basename(process.argv[1] ?? "node"))}, pid ` +
     `${process.pid} on ${plainName(hostname())})`;
   readonly #queued = new Set<() => void>();
   #calls = 0;
@@ -76,14 +79,20 @@ export class Transport {
   }
 
   async #awaitTurn(request: Request): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<undefined>(), queuedAt = now();
-    const admit = () => { resolve(undefined); };
+    const { promise, resolve } = Promise.withResolvers<undefined>(),
+      queuedAt = now();
+    const admit = () => {
+      resolve(undefined);
+    };
     this.#queued.add(admit);
     try {
       await until(promise, request.signals ?? []);
       if (since(Math.max(queuedAt, this.confirmedAt)) >= this.timeoutMs) {
-        throw new TroupeError("unavailable", `${request.method} ${request.target} was not sent, ` +
-          `because no member has served a call for ${this.timeoutMs} ms`);
+        throw new TroupeError(
+          "unavailable",
+          `${request.method} ${request.target} was not sent, ` +
+            `because no member has served a call for ${this.timeoutMs} ms`,
+        );
       }
     } catch (error) {
       if (!this.#queued.delete(admit)) this.#passTurn();
@@ -98,22 +107,39 @@ export class Transport {
   }
 
   async #repeat(request: Request): Promise<Answer> {
-    const writes = isWrite(request), signals = request.signals ?? [], { members } = this;
+    const writes = isWrite(request),
+      signals = request.signals ?? [],
+      { members } = this;
     const key = writes && request.keyed ? randomUUID() : undefined;
     const limit = Math.min(request.limitMs ?? this.timeoutMs, key ? RETRY_WINDOW_MS : Infinity);
     // One URL may stand for many members, but only a small, repeatable request tries them all.
-    const share = limit / (isRepeatable(request) && (request.body?.length ?? 0) <= MAX_SMALL_BODY
-      ? MEMBERS_PER_TIMEOUT : Math.min(members.servers.length, MEMBERS_PER_TIMEOUT));
-    const start = now(), subject = `${request.method} ${request.target}`;
-    let wait = waitOf(request), waitMs = wait, { endWait } = request;
-    let inDoubt = false, tlsFailures = 0, brokenAttempts = 0, backoff = 10;
+    const share =
+      limit /
+      (isRepeatable(request) && (request.body?.length ?? 0) <= MAX_SMALL_BODY
+        ? MEMBERS_PER_TIMEOUT
+        : Math.min(members.servers.length, MEMBERS_PER_TIMEOUT));
+    const start = now(),
+      subject = `${request.method} ${request.target}`;
+    let wait = waitOf(request),
+      waitMs = wait,
+      { endWait } = request;
+    let inDoubt = false,
+      tlsFailures = 0,
+      brokenAttempts = 0,
+      backoff = 10;
     using open = new Overlap(this, request);
 
     for (; !firstAborted(signals); waitMs = wait && Math.max(Math.floor(wait - since(start)), 1)) {
-      const route = members.current, begun = now();
+      const route = members.current,
+        begun = now();
       const patienceMs = Math.min(share, Math.max(wait + limit - since(start), 0) + MAX_BACKOFF_MS);
-      const result = await open.attempt(route,
-        { key, isRetry: inDoubt, waitMs, patienceMs, endWait });
+      const result = await open.attempt(route, {
+        key,
+        isRetry: inDoubt,
+        waitMs,
+        patienceMs,
+        endWait,
+      });
       if (!(result instanceof Error)) return { ...result, isRepeated: inDoubt };
       if (endWait) [endWait, wait] = [undefined, Math.min(wait, Math.max(since(start), 1))];
       if (result === SUPERSEDED && since(start) < wait + limit) {
@@ -123,57 +149,86 @@ export class Transport {
       const status = result instanceof TroupeError ? result.status : 0;
       if (result instanceof TroupeError && isFinal(result)) {
         // A session's end also ends a call in progress.
-        result.inDoubt ||= writes && isSessionLoss(result) || inDoubt && mayPrecedeLookup(result);
+        result.inDoubt ||=
+          (writes && isSessionLoss(result)) || (inDoubt && mayPrecedeLookup(result));
         throw result;
       }
       if (!this.#hasConnected && isTlsRejection(result) && ++tlsFailures >= members.count) {
-        throw new TroupeError("tls_error", `${route.server.url}: ${result.message}; check the ` +
-          "option tls and the URL's scheme", { cause: result });
+        throw new TroupeError(
+          "tls_error",
+          `${route.server.url}: ${result.message}; check the ` + "option tls and the URL's scheme",
+          { cause: result },
+        );
       }
-      if (!this.#hasConnected && open.wasSent && result !== SILENT &&
-          ++brokenAttempts === members.count) {
+      if (
+        !this.#hasConnected &&
+        open.wasSent &&
+        result !== SILENT &&
+        ++brokenAttempts === members.count
+      ) {
         await checkPorts(members.servers);
       }
       inDoubt ||= writes && open.wasSent && ![408, 429, 503].includes(status);
       // The callers' deadlines may be too short for any one of them to find the member silent.
-      if (firstAborted(signals) ? wait === 0 && since(route.unansweredSince ??= begun) >= share
-        : status !== 429) {
+      if (
+        firstAborted(signals)
+          ? wait === 0 && since((route.unansweredSince ??= begun)) >= share
+          : status !== 429
+      ) {
         members.failOver(route, false);
       }
       this.disturbedAt = now();
       const hasSlept = await sleep(jitter(backoff), signals);
       backoff = Math.min(2 * backoff, MAX_BACKOFF_MS);
-      if (hasSlept && (since(start) >= wait + limit || inDoubt && !key)) {
-        throw new TroupeError(inDoubt ? "outcome_unknown" : "unavailable",
+      if (hasSlept && (since(start) >= wait + limit || (inDoubt && !key))) {
+        throw new TroupeError(
+          inDoubt ? "outcome_unknown" : "unavailable",
           `no member served ${subject} in ${Math.round(since(start))} ms; the last error, from ` +
-          `${route.server.url}, was: ${messageOf(result)}` +
-          (this.#hasConnected ? "" : addressHint(route.server)), { cause: result });
+            `${route.server.url}, was: ${messageOf(result)}` +
+            (this.#hasConnected ? "" : addressHint(route.server)),
+          { cause: result },
+        );
       }
     }
     const reason: unknown = firstAborted(signals)?.reason;
     if (!inDoubt) throw reason;
-    throw new TroupeError(reason instanceof TroupeError ? reason.code : "outcome_unknown",
-      `${subject} may have taken effect: ${messageOf(reason)}`, { inDoubt, cause: reason });
+    throw new TroupeError(
+      reason instanceof TroupeError ? reason.code : "outcome_unknown",
+      `${subject} may have taken effect: ${messageOf(reason)}`,
+      { inDoubt, cause: reason },
+    );
   }
 
-  /** Makes one attempt on a new connection, without a failover. Returns its start if it succeeds. */
+  /** Makes one attempt on a new connection, without a failover. A success returns its start. */
   async sendSpare(request: Request, number: number, limit: number): Promise<number | undefined> {
     const { promise, resolve } = Promise.withResolvers<Answer | Error>();
-    const exchange = this.exchange(this.members.spare(number), request,
-      { isRetry: false, waitMs: 0, patienceMs: limit }, resolve);
-    const result = await until(promise, [AbortSignal.timeout(limit), ...request.signals ?? []])
-      .catch(() => SILENT);
+    const exchange = this.exchange(
+      this.members.spare(number),
+      request,
+      { isRetry: false, waitMs: 0, patienceMs: limit },
+      resolve,
+    );
+    const result = await until(promise, [
+      AbortSignal.timeout(limit),
+      ...(request.signals ?? []),
+    ]).catch(() => SILENT);
     exchange.drop();
     return result instanceof Error ? undefined : result.sentAt;
   }
 
   /** Starts one attempt. The server's refusal arrives as a `TroupeError`. */
-  exchange(route: Route, request: Request, attempt: Attempt,
-    onEnd: (result: Answer | Error) => void): Exchange {
-    const login = this.login.header, { method, target, session } = request;
+  exchange(
+    route: Route,
+    request: Request,
+    attempt: Attempt,
+    onEnd: (result: Answer | Error) => void,
+  ): Exchange {
+    const login = this.login.header,
+      { method, target, session } = request;
     const headers: Record<string, string> = { "User-Agent": this.#userAgent };
     let { body } = request;
-    if (attempt.waitMs !== waitOf(request)) { // A retry would otherwise wait again from the start.
+    if (attempt.waitMs !== waitOf(request)) {
+      // A retry would otherwise wait again from the start.
       body = encode({ ...request.params, wait_ms: attempt.waitMs });
     }
     if (body) headers["Content-Type"] = "application/json";
@@ -186,17 +241,21 @@ export class Transport {
     if (attempt.isRetry) headers["Troupe-Retry"] = "1";
     if (request.recipeType) headers["Troupe-Recipe-Type"] = request.recipeType;
     if (request.callingTask) headers["Troupe-Task"] = request.callingTask;
-    const exchange: Exchange = new Exchange(route,
-      { method, target, headers, body, isStream: request.isStream ?? false }, (result) => {
+    const exchange: Exchange = new Exchange(
+      route,
+      { method, target, headers, body, isStream: request.isStream ?? false },
+      (result) => {
         onEnd(result instanceof Error ? result : this.#read(result, route, exchange, login));
-      });
+      },
+    );
     return exchange;
   }
 
   #read(reply: Reply, route: Route, exchange: Exchange, login: string): Answer | Error {
     this.#hasConnected = true;
     route.unansweredSince = undefined;
-    const header = String(reply.headers["troupe-zxid"]), sentAt = exchange.startedAt;
+    const header = String(reply.headers["troupe-zxid"]),
+      sentAt = exchange.startedAt;
     const zxid = /^\d+$/.test(header) ? BigInt(header) : undefined;
     if (zxid !== undefined) this.seen.note(zxid);
     if (reply.status < 300) {
@@ -205,6 +264,7 @@ export class Transport {
     }
     const problem = problemFrom(reply.body.toString(), reply.status, zxid);
     return problem.code === "auth_failed" && this.login.renew(login)
-      ? new TroupeError("unavailable", "the token file has a new token", { status: 503 }) : problem;
+      ? new TroupeError("unavailable", "the token file has a new token", { status: 503 })
+      : problem;
   }
 }

@@ -16,9 +16,11 @@ function isLocal(server: Server): boolean {
 
 /** Returns the advice for a client that no member has answered. */
 export function addressHint(server: Server): string {
-  return "; check that the server runs, that this is its gateway.http port (not ZooKeeper's), " +
+  return (
+    "; check that the server runs, that this is its gateway.http port (not ZooKeeper's), " +
     "and whether that needs https://" +
-    (isLocal(server) && server.port === 2180 ? LOCAL_ENSEMBLE : "");
+    (isLocal(server) && server.port === 2180 ? LOCAL_ENSEMBLE : "")
+  );
 }
 
 /** Returns "" for a port that just closes the connection, as an overloaded server may. */
@@ -26,9 +28,20 @@ async function portKind(server: Server): Promise<string> {
   if (server.isSecure) return "";
   const reply = await new Promise<string>((resolve) => {
     const socket = net.connect({ host: server.host, port: server.port, timeout: PROBE_TIMEOUT_MS });
-    socket.on("data", (data) => { resolve(data.toString("latin1")); socket.destroy(); });
-    socket.on("timeout", () => socket.destroy()).on("error", () => { resolve(""); });
-    socket.on("close", () => { resolve(""); }).write(PROBE);
+    socket.on("data", (data) => {
+      resolve(data.toString("latin1"));
+      socket.destroy();
+    });
+    socket
+      .on("timeout", () => socket.destroy())
+      .on("error", () => {
+        resolve("");
+      });
+    socket
+      .on("close", () => {
+        resolve("");
+      })
+      .write(PROBE);
   });
   if (/^(Zookeeper|This ZooKeeper|srvr is not)/.test(reply)) return "ZooKeeper";
   return reply.includes("Cap'n Proto") ? "native" : "";
@@ -40,6 +53,10 @@ export async function checkPorts(servers: Server[]): Promise<void> {
   if (kinds.includes("")) return;
   const [first] = servers;
   const host = net.isIPv6(first.host) ? `[${first.host}]` : first.host;
-  throw new WrongAddress("unavailable", `wrong address: ${first.url} is a ${kinds[0]} port; use ` +
-    `the gateway.http port, by default http://${host}:2180${isLocal(first) ? LOCAL_ENSEMBLE : ""}`);
+  throw new WrongAddress(
+    "unavailable",
+    `wrong address: ${first.url} is a ${kinds[0]} port; use ` +
+      `the gateway.http port, by default http://${host}:2180` +
+      (isLocal(first) ? LOCAL_ENSEMBLE : ""),
+  );
 }

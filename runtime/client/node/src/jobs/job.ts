@@ -39,23 +39,33 @@ export interface JobOptions extends SignalOptions {
 
 function definitionOf(name: string, options: JobOptions): JobInput {
   const task = {
-    name: "main", pool: options.pool, max_attempts: options.maxAttempts,
+    name: "main",
+    pool: options.pool,
+    max_attempts: options.maxAttempts,
     timeout_ms: optionalMs(options.timeout, "timeout") ?? 0,
     total_timeout_ms: optionalMs(options.totalTimeout, "totalTimeout") ?? 0,
     backoff_ms: optionalMs(options.backoff, "backoff"),
     max_backoff_ms: optionalMs(options.maxBackoff, "maxBackoff"),
   };
   if ((task.backoff_ms ?? 0) > (task.max_backoff_ms ?? Infinity)) {
-    throw new TroupeError("bad_request",
-      `the backoff of job ${name} is above its maxBackoff; raise or omit maxBackoff`);
+    throw new TroupeError(
+      "bad_request",
+      `the backoff of job ${name} is above its maxBackoff; raise or omit maxBackoff`,
+    );
   }
   if (task.timeout_ms > (task.total_timeout_ms || Infinity)) {
-    throw new TroupeError("bad_request",
-      `the timeout of job ${name} is above its totalTimeout; raise totalTimeout, or omit timeout`);
+    throw new TroupeError(
+      "bad_request",
+      `the timeout of job ${name} is above its totalTimeout; raise totalTimeout, or omit timeout`,
+    );
   }
   const job: JobInput = {
-    name, tasks: [task], max_active: options.maxActive ?? 3000, backlog: options.backlog ?? 100_000,
-    tenant_limit: options.tenantLimit, unique_keys: options.uniqueKeys || undefined,
+    name,
+    tasks: [task],
+    max_active: options.maxActive ?? 3000,
+    backlog: options.backlog ?? 100_000,
+    tenant_limit: options.tenantLimit,
+    unique_keys: options.uniqueKeys || undefined,
     on_failure: options.onFailure,
   };
   options.customize?.(job);
@@ -78,8 +88,10 @@ export class Job<Data = unknown, Result = unknown> {
    * `bad_version` if a file or an operator has defined the job differently.
    */
   async define(options: JobOptions = {}): Promise<this> {
-    await this.#context.tasks
-      .defineJob({ job: definitionOf(this.name, options), by_program: true }, options);
+    await this.#context.tasks.defineJob(
+      { job: definitionOf(this.name, options), by_program: true },
+      options,
+    );
     return this;
   }
 
@@ -100,20 +112,25 @@ export class Job<Data = unknown, Result = unknown> {
 
   /** Waits for runs of this job, and reads their results in pages. It throws the first failure. */
   async results(runs: readonly Run<Result>[], options: WaitOptions = {}): Promise<Result[]> {
-    return await runs.at(-1)?.limited(options, async (signal) => {
-      const pages: Result[][] = [];
-      for (let start = 0; start < runs.length; start += MAX_READ_RUNS) {
-        const part = runs.slice(start, start + MAX_READ_RUNS);
-        pages.push(await readResults(this.#context, part, {}, signal));
-      }
-      return pages.flat();
-    }) ?? [];
+    return (
+      (await runs.at(-1)?.limited(options, async (signal) => {
+        const pages: Result[][] = [];
+        for (let start = 0; start < runs.length; start += MAX_READ_RUNS) {
+          const part = runs.slice(start, start + MAX_READ_RUNS);
+          pages.push(await readResults(this.#context, part, {}, signal));
+        }
+        return pages.flat();
+      })) ?? []
+    );
   }
 
   /** Starts a worker for the tasks of this job. */
   worker(options: WorkerOptions, handler: TaskHandler<Data, Result>): Worker {
     const { connection, component, format } = this.#context;
-    return new Worker(connection, { ...options, component, format, jobs: [this.name] },
-      handler as TaskHandler);
+    return new Worker(
+      connection,
+      { ...options, component, format, jobs: [this.name] },
+      handler as TaskHandler,
+    );
   }
 }

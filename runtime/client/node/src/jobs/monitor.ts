@@ -45,11 +45,23 @@ export class RunMonitor {
   }
 
   /** Returns `undefined` if the server refuses the wait, for example because of a limit. */
-  async wait(job: string, run: string, waitingTask: string | undefined,
-    signals: Signals): Promise<EndedRun | undefined> {
-    const id = `${run} ${job}`, isRepeated = this.#toRemove.delete(id) || this.#wanted.has(id);
-    const wait: Wait =
-      { id, job, run, waitingTask, isRepeated, began: this.#serial, end: Promise.withResolvers() };
+  async wait(
+    job: string,
+    run: string,
+    waitingTask: string | undefined,
+    signals: Signals,
+  ): Promise<EndedRun | undefined> {
+    const id = `${run} ${job}`,
+      isRepeated = this.#toRemove.delete(id) || this.#wanted.has(id);
+    const wait: Wait = {
+      id,
+      job,
+      run,
+      waitingTask,
+      isRepeated,
+      began: this.#serial,
+      end: Promise.withResolvers(),
+    };
     this.#wanted.getOrInsert(id, new Set()).add(wait);
     this.#toAdd.add(wait);
     if (this.#isServing) this.#change.notify();
@@ -71,7 +83,10 @@ export class RunMonitor {
   }
 
   #waits(): Wait[] {
-    return this.#wanted.values().flatMap((waits) => waits).toArray();
+    return this.#wanted
+      .values()
+      .flatMap((waits) => waits)
+      .toArray();
   }
 
   async #serve(): Promise<void> {
@@ -110,11 +125,16 @@ export class RunMonitor {
   /** Makes calls until one fails, or no wait is left. */
   async #follow(): Promise<void> {
     using calls = new Linked([]);
-    const busy = new Set<"waiting" | "adding">(), failures: unknown[] = [];
+    const busy = new Set<"waiting" | "adding">(),
+      failures: unknown[] = [];
     const start = (kind: "waiting" | "adding", params: Partial<AwaitRunsParams>) => {
       busy.add(kind);
-      void this.#send(params, calls.signal).catch((error: unknown) => failures.push(error))
-        .then(() => { busy.delete(kind); this.#change.notify(); });
+      void this.#send(params, calls.signal)
+        .catch((error: unknown) => failures.push(error))
+        .then(() => {
+          busy.delete(kind);
+          this.#change.notify();
+        });
     };
     while (this.#wanted.size > 0 && failures.length === 0) {
       if (!busy.has("waiting")) {
@@ -122,12 +142,14 @@ export class RunMonitor {
         const remove = this.#toRemove.entries().take(MAX_CHANGES).toArray();
         for (const [id] of remove) this.#toRemove.delete(id);
         const limit = Math.min(IDLE_WAIT_MS, this.#connection.transport.timeoutMs);
-        start("waiting",
-          { remove: remove.map(([, run]) => run), wait_ms: this.#toRemove.size > 0 ? 0 : limit });
+        start("waiting", {
+          remove: remove.map(([, run]) => run),
+          wait_ms: this.#toRemove.size > 0 ? 0 : limit,
+        });
       }
       if (this.#toAdd.size > 0 && !busy.has("adding")) start("adding", {});
       await this.#change.wait();
-      await new Promise(setImmediate); // A reply's call ends, and its callers begin their next waits.
+      await new Promise(setImmediate); // Callers begin their next waits meanwhile.
     }
     calls.abort();
     if (failures.length > 0) throw failures[0];
@@ -135,7 +157,8 @@ export class RunMonitor {
   }
 
   async #send(params: Partial<AwaitRunsParams>, signal?: AbortSignal): Promise<void> {
-    const serial = ++this.#serial, added = this.#toAdd.values().take(MAX_CHANGES).toArray();
+    const serial = ++this.#serial,
+      added = this.#toAdd.values().take(MAX_CHANGES).toArray();
     for (const wait of added) this.#toAdd.delete(wait);
     const add = added.map(({ job, run, waitingTask }) => ({ job, run, waiting_task: waitingTask }));
     const reply = await this.#tasks
@@ -147,10 +170,11 @@ export class RunMonitor {
     this.outage = undefined;
     if (reply.unknown_waiter) throw UNKNOWN_WAITER;
     for (const ended of reply.ended) {
-      const { job, run } = ended, id = `${run} ${job}`;
+      const { job, run } = ended,
+        id = `${run} ${job}`;
       for (const wait of this.#wanted.get(id) ?? []) {
         // A reply may describe a run as it was before a wait began, such as before its repair.
-        if (wait.began < serial || !wait.isRepeated && ended.summary) {
+        if (wait.began < serial || (!wait.isRepeated && ended.summary)) {
           this.#remove(wait);
           wait.end.resolve(ended);
         } else {

@@ -61,15 +61,22 @@ export function valueOf(outcome: Outcome, format: Format, run: string): unknown 
   try {
     return decodeValue(outcome.result, format);
   } catch (cause) {
-    throw new TroupeError("no_result", `the result of task ${outcome.task} of run ${run} is not ` +
-      `JSON (${messageOf(cause)}); give the job's handle the format "text" or "bytes"`, { cause });
+    throw new TroupeError(
+      "no_result",
+      `the result of task ${outcome.task} of run ${run} is not ` +
+        `JSON (${messageOf(cause)}); give the job's handle the format "text" or "bytes"`,
+      { cause },
+    );
   }
 }
 
 export function checkPriority(priority: number | undefined): void {
-  if (priority === undefined || Number.isInteger(priority) && priority >= 0 && priority <= 9) return;
-  throw new TroupeError("bad_request",
-    `the priority ${priority} is invalid; pass 0 (lowest) to 9 (highest)`);
+  if (priority === undefined || (Number.isInteger(priority) && priority >= 0 && priority <= 9))
+    return;
+  throw new TroupeError(
+    "bad_request",
+    `the priority ${priority} is invalid; pass 0 (lowest) to 9 (highest)`,
+  );
 }
 
 /** The handle of a run. */
@@ -104,12 +111,13 @@ export class Run<Result = unknown> {
     return this.limited(options, async (signal) => (await this.awaitEnd(signal)).state);
   }
 
-  /** Waits for the run's end. Throws `run_failed` or `run_cancelled`, unless `task` has succeeded. */
+  /** Waits for the end. Throws `run_failed` or `run_cancelled`, unless `task` has succeeded. */
   result(options: ResultOptions = {}): Promise<Result> {
     return this.limited(options, async (signal) => {
-      const { task } = options, { outcome } = await this.awaitEnd(signal);
+      const { task } = options,
+        { outcome } = await this.awaitEnd(signal);
       return outcome && outcome.code !== "active" && task === undefined
-        ? valueOf(outcome, this.#job.format, this.name) as Result
+        ? (valueOf(outcome, this.#job.format, this.name) as Result)
         : (await readResults<Result>(this.#job, [this], { task }, signal))[0];
     });
   }
@@ -118,7 +126,12 @@ export class Run<Result = unknown> {
   results(options: ResultOptions = {}): Promise<Result[]> {
     return this.limited(options, async (signal) => {
       await this.awaitEnd(signal);
-      return await readResults<Result>(this.#job, [this], { task: options.task, items: true }, signal);
+      return await readResults<Result>(
+        this.#job,
+        [this],
+        { task: options.task, items: true },
+        signal,
+      );
     });
   }
 
@@ -145,13 +158,20 @@ export class Run<Result = unknown> {
 
   /** @internal */
   async awaitEnd(signal: AbortSignal): Promise<{ state: RunFactsState; outcome?: Outcome }> {
-    const { connection, monitor, name } = this.#job, task = callingTask();
+    const { connection, monitor, name } = this.#job,
+      task = callingTask();
     for (;;) {
-      const ended = await monitor.wait(name, this.name, task?.includes(".") ? task : undefined,
-        [signal]);
+      const ended = await monitor.wait(name, this.name, task?.includes(".") ? task : undefined, [
+        signal,
+      ]);
       // Only describe_run says why a run is missing or unreadable.
-      const { state } = ended?.summary ?? (await connection.retry(`the wait for ${String(this)}`,
-        [signal], () => this.#describe(signal))).summary;
+      const { state } =
+        ended?.summary ??
+        (
+          await connection.retry(`the wait for ${String(this)}`, [signal], () =>
+            this.#describe(signal),
+          )
+        ).summary;
       if (state !== "active") return { state, outcome: ended?.outcome };
       await sleep(ended ? POLL_MS / 4 : POLL_MS, [signal]);
       signal.throwIfAborted();
@@ -163,17 +183,36 @@ export class Run<Result = unknown> {
     using waiting = new Linked([options.signal, this.#job.connection.closed]);
     const limit = optionalMs(options.timeout, "timeout") ?? Infinity;
     let reason = "no member has answered in time";
-    const timers = limit > MAX_TIMER_MS ? [] : [
-      setTimeout(() => {
-        this.status({ signal: waiting.signal }).then(({ waiting }) => { reason = waiting; },
-          (error: unknown) => { if (!isInterruption(error)) reason = messageOf(error); });
-      }, limit - Math.min(limit / 2, MAX_LEAD_MS)),
-      setTimeout(() => {
-        const { outage } = this.#job.monitor;
-        if (outage) reason = `no member answers: ${outage}`;
-        waiting.abort(new TroupeError("timed_out", `the wait for ${String(this)} has timed out, ` +
-          `which does not stop the run${reason && ` (${reason})`}; wait again, or cancel it`));
-      }, limit)];
+    const timers =
+      limit > MAX_TIMER_MS
+        ? []
+        : [
+            setTimeout(
+              () => {
+                this.status({ signal: waiting.signal }).then(
+                  ({ waiting }) => {
+                    reason = waiting;
+                  },
+                  (error: unknown) => {
+                    if (!isInterruption(error)) reason = messageOf(error);
+                  },
+                );
+              },
+              limit - Math.min(limit / 2, MAX_LEAD_MS),
+            ),
+            setTimeout(() => {
+              const { outage } = this.#job.monitor;
+              if (outage) reason = `no member answers: ${outage}`;
+              waiting.abort(
+                new TroupeError(
+                  "timed_out",
+                  `the wait for ${String(this)} has timed out, ` +
+                    `which does not stop the run${reason && ` (${reason})`}; ` +
+                    "wait again, or cancel it",
+                ),
+              );
+            }, limit),
+          ];
     try {
       return await action(waiting.signal);
     } catch (error) {
@@ -185,33 +224,54 @@ export class Run<Result = unknown> {
   }
 
   #control(action: ControlParamsAction, options: SignalOptions, priority?: number) {
-    return this.#job.tasks.control({ action, job: this.#job.name, run: this.name, priority }, options);
+    return this.#job.tasks.control(
+      { action, job: this.#job.name, run: this.name, priority },
+      options,
+    );
   }
 
   async #describe(signal?: AbortSignal): Promise<DescribeRunResult & { summary: RunFacts }> {
     try {
-      const found = await this.#job.tasks
-        .describeRun({ job: this.#job.name, run: this.name }, { signal });
+      const found = await this.#job.tasks.describeRun(
+        { job: this.#job.name, run: this.name },
+        { signal },
+      );
       if (found.summary) return { ...found, summary: found.summary };
       throw new TroupeError("no_node", found.text.trim()); // It says why the run was dropped.
     } catch (error) {
       if (!hasCode(error, "no_node")) throw error;
       const hint = this.key.startsWith("k-")
-        ? `; if ${this.key} is the run's name, pass its key without \`k-\`` : "";
-      throw new TroupeError("no_node", `${String(this)} was deleted, has expired, was lost in a ` +
-        `restore or was never started (${messageOf(error)})${hint}`, fieldsOf(error));
+        ? `; if ${this.key} is the run's name, pass its key without \`k-\``
+        : "";
+      throw new TroupeError(
+        "no_node",
+        `${String(this)} was deleted, has expired, was lost in a ` +
+          `restore or was never started (${messageOf(error)})${hint}`,
+        fieldsOf(error),
+      );
     }
   }
 }
 
 /** @internal Reads the pages of up to 1,000 runs, and waits for each run that is still active. */
-export async function readResults<Result>(job: JobContext, runs: readonly Run<Result>[],
-  params: Pick<ReadResultsParams, "task" | "items">, signal: AbortSignal): Promise<Result[]> {
-  const results: Result[] = [], names = runs.map((run) => run.name);
+export async function readResults<Result>(
+  job: JobContext,
+  runs: readonly Run<Result>[],
+  params: Pick<ReadResultsParams, "task" | "items">,
+  signal: AbortSignal,
+): Promise<Result[]> {
+  const results: Result[] = [],
+    names = runs.map((run) => run.name);
   for (let total = Infinity; results.length < total;) {
-    const page = await job.connection.retry(`the read of results of job ${job.name}`, [signal],
-      () => job.tasks.readResults({ ...params, job: job.name, runs: names, offset: results.length },
-        { signal }));
+    const page = await job.connection.retry(
+      `the read of results of job ${job.name}`,
+      [signal],
+      () =>
+        job.tasks.readResults(
+          { ...params, job: job.name, runs: names, offset: results.length },
+          { signal },
+        ),
+    );
     total = page.total;
     for (const outcome of page.outcomes) {
       const run = runs[params.items ? 0 : results.length];

@@ -71,11 +71,14 @@ export class Start<Result> {
       await this.#startNext();
       return run;
     } catch (error) {
-      throw this.#failure(error, this.#doubtEnd > 0
-        ? `${String(run)} may have started; start it again with the key ${run.key}`
-        : hasCode(error, "unavailable")
-          ? `${String(run)} was not started: the request was not sent, or no member accepted it`
-          : "");
+      throw this.#failure(
+        error,
+        this.#doubtEnd > 0
+          ? `${String(run)} may have started; start it again with the key ${run.key}`
+          : hasCode(error, "unavailable")
+            ? `${String(run)} was not started: the request was not sent, or no member accepted it`
+            : "",
+      );
     }
   }
 
@@ -85,8 +88,9 @@ export class Start<Result> {
       try {
         this.#add(input);
       } catch (cause) {
-        throw new StartError("bad_request", `input ${number} is invalid: ${messageOf(cause)}`,
-          { cause });
+        throw new StartError("bad_request", `input ${number} is invalid: ${messageOf(cause)}`, {
+          cause,
+        });
       }
     }
     try {
@@ -94,44 +98,59 @@ export class Start<Result> {
       return this.#runs;
     } catch (error) {
       const uncertain = this.#doubtEnd - this.#started;
-      throw this.#failure(error, `${this.#started} of ${this.#runs.length} runs of job ` +
-        `${this.#job.name} have started` +
-        (uncertain > 0 ? `, and the next ${uncertain} may have` : ""));
+      throw this.#failure(
+        error,
+        `${this.#started} of ${this.#runs.length} runs of job ` +
+          `${this.#job.name} have started` +
+          (uncertain > 0 ? `, and the next ${uncertain} may have` : ""),
+      );
     }
   }
 
   #add(input: RunInput<unknown>): void {
     const { priority, tenant, delay, at, labels, costs } = input;
     const key = input.key || randomUUID();
-    const parameters = input.data === undefined ? undefined
-      : encodeValue(input.data, this.#job.format);
+    const parameters =
+      input.data === undefined ? undefined : encodeValue(input.data, this.#job.format);
     checkPriority(priority);
     checkSize("key has", key, MAX_BYTES.key);
     checkSize("tenant has", tenant, MAX_BYTES.tenant);
     checkSize("parameters have", parameters, MAX_BYTES.parameters);
     if (!key.isWellFormed()) throw new TroupeError("bad_request", "the key has a lone surrogate");
     if (at && (delay !== undefined || Number.isNaN(at.getTime()))) {
-      throw new TroupeError("bad_request", "a run has a delay or a valid start time; set only one " +
-        "of delay and at");
+      throw new TroupeError(
+        "bad_request",
+        "a run has a delay or a valid start time; set only one " + "of delay and at",
+      );
     }
     const run = new Run<Result>(this.#job, key);
     run.isNew = !input.key;
     this.#runs.push(run);
     this.#requests.push({
-      key, parameters, priority, tenant, labels: labels && [...labels],
+      key,
+      parameters,
+      priority,
+      tenant,
+      labels: labels && [...labels],
       allow_empty: parameters?.length === 0 || undefined,
       // A negative delay is the rest of a time that has passed.
       delay_ms: typeof delay === "number" && delay <= 0 ? undefined : optionalMs(delay, "delay"),
       start_at_ms: at && at.getTime() > 0 ? at.getTime() : undefined,
-      costs: costs && Object.keys(costs).sort().map((name) => ({ name, amount: costs[name] })),
+      costs:
+        costs &&
+        Object.keys(costs)
+          .sort()
+          .map((name) => ({ name, amount: costs[name] })),
       patience_ms: optionalMs(input.patience, "patience") || undefined,
     });
   }
 
   async #startNext(): Promise<void> {
     try {
-      const reply = await this.#tasks
-        .startRun({ ...this.#requests[this.#started], job: this.#job.name });
+      const reply = await this.#tasks.startRun({
+        ...this.#requests[this.#started],
+        job: this.#job.name,
+      });
       this.#runs[this.#started].isNew ||= reply.started;
     } catch (error) {
       if (error instanceof TroupeError && error.inDoubt && !error.resultGone) {
@@ -145,10 +164,14 @@ export class Start<Result> {
   /** If the server refuses a call, a single start begins the next run, or explains why not. */
   async #startAll(): Promise<void> {
     // On a thin link, a call must still arrive within one member's share of the timeout.
-    const bytes = new BatchLimit(SMALL_BATCH_BYTES, MAX_CALL_BYTES,
-      this.#job.connection.transport.timeoutMs / 6);
+    const bytes = new BatchLimit(
+      SMALL_BATCH_BYTES,
+      MAX_CALL_BYTES,
+      this.#job.connection.transport.timeoutMs / 6,
+    );
     for (let maxRuns = MAX_CALL_RUNS; this.#started < this.#runs.length;) {
-      const runs: RunInputs[] = [], sentAt = now();
+      const runs: RunInputs[] = [],
+        sentAt = now();
       let size = 0;
       for (const request of this.#requests.slice(this.#started, this.#started + maxRuns)) {
         const own = sizeOf(request);
@@ -177,8 +200,11 @@ export class Start<Result> {
   /** `context` says how far the start has come. */
   #failure(cause: unknown, context: string): StartError {
     const code = cause instanceof TroupeError ? cause.code : "cancelled";
-    const error = new StartError(code, context ? `${context} (${messageOf(cause)})` : messageOf(cause),
-      fieldsOf(cause));
+    const error = new StartError(
+      code,
+      context ? `${context} (${messageOf(cause)})` : messageOf(cause),
+      fieldsOf(cause),
+    );
     error.started = this.#runs.slice(0, this.#started);
     error.uncertain = this.#runs.slice(this.#started, this.#doubtEnd);
     if (code === "key_taken") error.holder = this.#runs[this.#started];
@@ -189,12 +215,20 @@ export class Start<Result> {
 function checkSize(subject: string, value: string | Uint8Array | undefined, limit: number): void {
   const size = value === undefined ? 0 : Buffer.byteLength(value);
   if (size <= limit) return;
-  throw new TroupeError("bad_request", `the ${subject} ${size} bytes; at most ${limit} are allowed`);
+  throw new TroupeError(
+    "bad_request",
+    `the ${subject} ${size} bytes; at most ${limit} are allowed`,
+  );
 }
 
 /** Returns at least the bytes of a run in a call. */
 function sizeOf({ parameters = "", ...fields }: RunInputs): number {
   const FIELD_BYTES = 24;
-  return FIELD_BYTES + Buffer.byteLength(JSON.stringify(fields)) + (typeof parameters === "string"
-    ? Buffer.byteLength(JSON.stringify(parameters)) : Math.ceil(parameters.length * 4 / 3));
+  return (
+    FIELD_BYTES +
+    Buffer.byteLength(JSON.stringify(fields)) +
+    (typeof parameters === "string"
+      ? Buffer.byteLength(JSON.stringify(parameters))
+      : Math.ceil((parameters.length * 4) / 3))
+  );
 }

@@ -61,14 +61,19 @@ export class Consumer {
   #isOver = false;
   #ackTimer?: NodeJS.Timeout;
 
-  constructor(connection: Connection, queue: string, options: ConsumeOptions & HandleOptions,
-    handler: (message: Message) => unknown) {
+  constructor(
+    connection: Connection,
+    queue: string,
+    options: ConsumeOptions & HandleOptions,
+    handler: (message: Message) => unknown,
+  ) {
     const { concurrency = 1, prefetch = 0, visibility = 30_000 } = options;
     if (prefetch !== 0) positiveInteger(prefetch, "prefetch");
     this.#visibilityMs = positiveInteger(milliseconds(visibility, "visibility"), "visibility");
     this.#retryDelayMs = optionalMs(options.retryDelay, "retryDelay");
     this.#holdings = new Holdings({
-      concurrency: positiveInteger(concurrency, "concurrency"), prefetch,
+      concurrency: positiveInteger(concurrency, "concurrency"),
+      prefetch,
       visibilityMs: this.#visibilityMs,
     });
     this.#connection = connection;
@@ -83,8 +88,15 @@ export class Consumer {
   async run(): Promise<void> {
     using stopping = this.#stopping;
     const { closed } = this.#connection;
-    const forget = onAbort([stopping.signal, closed], () => { this.#changed(); });
-    const timer = setInterval(() => { this.#tick(); }, Math.min(CHECK_MS, this.#visibilityMs / 6));
+    const forget = onAbort([stopping.signal, closed], () => {
+      this.#changed();
+    });
+    const timer = setInterval(
+      () => {
+        this.#tick();
+      },
+      Math.min(CHECK_MS, this.#visibilityMs / 6),
+    );
     this.#changed();
     await this.#done.promise;
     forget();
@@ -99,57 +111,93 @@ export class Consumer {
   #changed(): void {
     if (this.#isStepDue) return;
     this.#isStepDue = true;
-    setImmediate(() => { this.#isStepDue = false; this.#step(); });
+    setImmediate(() => {
+      this.#isStepDue = false;
+      this.#step();
+    });
   }
 
   #step(): void {
-    const holdings = this.#holdings, { closed } = this.#connection;
+    const holdings = this.#holdings,
+      { closed } = this.#connection;
     if (this.#stopping.signal.aborted && holdings.phase === "taking") holdings.phase = "draining";
-    if (this.#isOver ||= holdings.isDone || closed.aborted) {
+    if ((this.#isOver ||= holdings.isDone || closed.aborted)) {
       this.#lose([...holdings.running], "the client is closed");
       this.#done.resolve(undefined);
       return;
     }
     let hasStarted = false;
-    for (let delivery; (delivery = holdings.start()); hasStarted = true) void this.#handle(delivery);
-    if (hasStarted) { // A handler that returns at once lets the next take carry its ack.
+    for (let delivery; (delivery = holdings.start()); hasStarted = true)
+      void this.#handle(delivery);
+    if (hasStarted) {
+      // A handler that returns at once lets the next take carry its ack.
       this.#changed();
       return;
     }
     if (!this.#busy.has("supply")) {
-      const { take, release, extend } = holdings.nextRequest(), signals = [this.#stopping.signal];
+      const { take, release, extend } = holdings.nextRequest(),
+        signals = [this.#stopping.signal];
       if (take) this.#spawn("supply", this.#take(take));
       if (release) this.#spawn("supply", this.#release(release));
-      if (extend) { // The consumer needs this extension, so maxOutage applies.
-        this.#spawn("supply", this.#connection.retry(this.#subject, signals, () => this.#extend(extend))
-          .catch((error: unknown) => { if (!signals[0].aborted) throw error; }));
+      if (extend) {
+        // The consumer needs this extension, so maxOutage applies.
+        this.#spawn(
+          "supply",
+          this.#connection
+            .retry(this.#subject, signals, () => this.#extend(extend))
+            .catch((error: unknown) => {
+              if (!signals[0].aborted) throw error;
+            }),
+        );
       }
     }
     const acks = this.#busy.has("ack") ? undefined : holdings.beginAcks();
     if (acks) {
-      this.#spawn("ack", this.#report(acks, async (queues) =>
-        (await queues.ack({ queue: this.#queue, receipts: receipts(acks) })).stale)
-        .finally(() => { holdings.endReturn(acks); }));
+      this.#spawn(
+        "ack",
+        this.#report(
+          acks,
+          async (queues) =>
+            (await queues.ack({ queue: this.#queue, receipts: receipts(acks) })).stale,
+        ).finally(() => {
+          holdings.endReturn(acks);
+        }),
+      );
     } else if (!this.#busy.has("ack") && holdings.ackDelayMs < Infinity) {
-      this.#ackTimer ??= setTimeout(() => { this.#ackTimer = undefined; this.#changed(); },
-        Math.max(holdings.ackDelayMs, 1));
+      this.#ackTimer ??= setTimeout(
+        () => {
+          this.#ackTimer = undefined;
+          this.#changed();
+        },
+        Math.max(holdings.ackDelayMs, 1),
+      );
     }
   }
 
   #tick(): void {
     const due = this.#busy.has("extend") ? [] : this.#holdings.dueForExtension();
     if (due.length > 0) {
-      this.#spawn("extend", this.#extend(due).catch((error: unknown) => {
-        if (hasCode(error, "no_node", "auth_failed", "no_auth")) this.#lose(due, messageOf(error));
-      }));
+      this.#spawn(
+        "extend",
+        this.#extend(due).catch((error: unknown) => {
+          if (hasCode(error, "no_node", "auth_failed", "no_auth"))
+            this.#lose(due, messageOf(error));
+        }),
+      );
     }
     this.#changed();
   }
 
   #spawn(kind: "supply" | "ack" | "extend", call: Promise<void>): void {
     this.#busy.add(kind);
-    void call.catch((error: unknown) => { this.#fail(error); })
-      .then(() => { this.#busy.delete(kind); this.#changed(); });
+    void call
+      .catch((error: unknown) => {
+        this.#fail(error);
+      })
+      .then(() => {
+        this.#busy.delete(kind);
+        this.#changed();
+      });
   }
 
   /** Lets the running handlers finish, and then makes `run` throw. */
@@ -160,8 +208,10 @@ export class Consumer {
   }
 
   #calls(sender: Sender, signal?: AbortSignal, endWait?: AbortSignal): Queues {
-    return new Queues(via(sender, { isUrgent: true, signals: [signal], endWait, isIdle: true }),
-      this.#options.component);
+    return new Queues(
+      via(sender, { isUrgent: true, signals: [signal], endWait, isIdle: true }),
+      this.#options.component,
+    );
   }
 
   async #handle(delivery: Delivery): Promise<void> {
@@ -170,7 +220,10 @@ export class Consumer {
     try {
       while (isTurnOver()) await nextTurn();
       await this.#handler({
-        id, deliveries, group, data: this.#decode(delivery),
+        id,
+        deliveries,
+        group,
+        data: this.#decode(delivery),
         get signal() {
           return (delivery.controller ??= new AbortController()).signal;
         },
@@ -178,7 +231,9 @@ export class Consumer {
       needsAck = true;
     } catch (error) {
       delivery.needsExtension = false;
-      await this.#nack(delivery, error).catch((failure: unknown) => { this.#fail(failure); });
+      await this.#nack(delivery, error).catch((failure: unknown) => {
+        this.#fail(failure);
+      });
     }
     this.#holdings.end(delivery, needsAck);
     this.#changed();
@@ -188,25 +243,34 @@ export class Consumer {
     try {
       return decodeValue(message.data, this.#options.format ?? "json");
     } catch (error) {
-      throw new Permanent(`the message is not JSON (${messageOf(error)}); give the queue's handle ` +
-        'the format "text" or "bytes"');
+      throw new Permanent(
+        `the message is not JSON (${messageOf(error)}); give the queue's handle ` +
+          'the format "text" or "bytes"',
+      );
     }
   }
 
   async #nack(delivery: Delivery, error: unknown): Promise<void> {
     if (this.#isOver) return;
-    const { id, receipt } = delivery.message, permanent = findCause(error, Permanent) && true;
+    const { id, receipt } = delivery.message,
+      permanent = findCause(error, Permanent) && true;
     const later = permanent ? undefined : findCause(error, RetryLater);
-    if (!later) this.#connection.log(`the handler of message ${id} has failed: ${messageOf(error)}`);
+    if (!later)
+      this.#connection.log(`the handler of message ${id} has failed: ${messageOf(error)}`);
     await this.#report([delivery], async (queues) => {
       try {
         const { dead } = await queues.nack({
-          queue: this.#queue, receipt, permanent, reason: errorText(messageOf(error)),
+          queue: this.#queue,
+          receipt,
+          permanent,
+          reason: errorText(messageOf(error)),
           delay_ms: later ? Math.min(later.delayMs, MAX_DELAY_MS) : this.#retryDelayMs,
         });
         if (later && dead) {
-          this.#connection.log(`message ${id} is a dead letter in spite of RetryLater, because it ` +
-            "has reached the queue's max_deliveries");
+          this.#connection.log(
+            `message ${id} is a dead letter in spite of RetryLater, because it ` +
+              "has reached the queue's max_deliveries",
+          );
         }
         return [];
       } catch (refusal) {
@@ -217,41 +281,64 @@ export class Consumer {
   }
 
   /** `call` returns the stale receipts. A drain waits one session timeout for an outage to end. */
-  async #report(deliveries: Delivery[], call: (queues: Queues) => Promise<string[]>): Promise<void> {
+  async #report(
+    deliveries: Delivery[],
+    call: (queues: Queues) => Promise<string[]>,
+  ): Promise<void> {
     using limit = new Linked([this.#stopping.signal], this.#connection.sessionTimeoutMs);
     try {
-      this.#warnOfStale(deliveries, await this.#connection.retry(this.#subject, [limit.signal],
-        () => call(this.#calls(this.#own, limit.signal))));
+      this.#warnOfStale(
+        deliveries,
+        await this.#connection.retry(this.#subject, [limit.signal], () =>
+          call(this.#calls(this.#own, limit.signal)),
+        ),
+      );
     } catch (cause) {
       if (!limit.signal.aborted) throw cause;
-      throw new TroupeError("outcome_unknown", `${this.#subject} has stopped in an outage, so its ` +
-        `last messages, from ${deliveries[0].message.id} on, may be delivered again`, { cause });
+      throw new TroupeError(
+        "outcome_unknown",
+        `${this.#subject} has stopped in an outage, so its ` +
+          `last messages, from ${deliveries[0].message.id} on, may be delivered again`,
+        { cause },
+      );
     }
   }
 
   #warnOfStale(deliveries: Delivery[], stale: string[]): void {
     for (const { message } of deliveries.filter((each) => stale.includes(each.message.receipt))) {
-      this.#connection.log(`${this.#subject} had lost message ${message.id} when its handler ` +
-        "ended; the queue may deliver it again");
+      this.#connection.log(
+        `${this.#subject} had lost message ${message.id} when its handler ` +
+          "ended; the queue may deliver it again",
+      );
     }
   }
 
   async #take({ count, acks, waits }: Take): Promise<void> {
-    const holdings = this.#holdings, { signal } = this.#stopping;
+    const holdings = this.#holdings,
+      { signal } = this.#stopping;
     // An aborted take could waste deliveries and hide the outcome of acks, so it may finish.
-    using limit = new Linked([signal], acks.length ? this.#connection.sessionTimeoutMs : 2 * POLL_MS);
+    using limit = new Linked(
+      [signal],
+      acks.length ? this.#connection.sessionTimeoutMs : 2 * POLL_MS,
+    );
     try {
       await this.#connection.retry(this.#subject, [signal], async () => {
-        const session = await this.#own.get([signal]), sentAt = now();
+        const session = await this.#own.get([signal]),
+          sentAt = now();
         signal.throwIfAborted();
-        const taken = await this.#calls(session, limit.signal, waits ? signal : undefined).take({
-          queue: this.#queue, max: Math.min(count, holdings.batch.count),
-          acks: acks.length ? receipts(acks) : undefined, visibility_ms: this.#visibilityMs,
-          release_with_session: true, wait_ms: waits ? POLL_MS : 0,
-        }).catch((error: unknown) => {
-          if (isInterruption(error)) holdings.batch.failed();
-          throw error;
-        });
+        const taken = await this.#calls(session, limit.signal, waits ? signal : undefined)
+          .take({
+            queue: this.#queue,
+            max: Math.min(count, holdings.batch.count),
+            acks: acks.length ? receipts(acks) : undefined,
+            visibility_ms: this.#visibilityMs,
+            release_with_session: true,
+            wait_ms: waits ? POLL_MS : 0,
+          })
+          .catch((error: unknown) => {
+            if (isInterruption(error)) holdings.batch.failed();
+            throw error;
+          });
         this.#warnOfStale(acks, taken.stale);
         holdings.endTake(taken.messages, session, sentAt);
       });
@@ -267,14 +354,18 @@ export class Consumer {
   async #release(deliveries: Delivery[]): Promise<void> {
     const messages = `${deliveries.length} prefetched messages`;
     if (this.#holdings.phase === "taking") {
-      this.#connection.log(`${this.#subject} returns ${messages}, because no handler has ended ` +
-        `for ${MAX_STALL_MS / 1000} s`);
+      this.#connection.log(
+        `${this.#subject} returns ${messages}, because no handler has ended ` +
+          `for ${MAX_STALL_MS / 1000} s`,
+      );
     }
     try {
       await this.#calls(this.#own).release({ queue: this.#queue, receipts: receipts(deliveries) });
     } catch (error) {
-      this.#connection.log(`${this.#subject} cannot return ${messages}, so their deliveries ` +
-        `count: ${messageOf(error)}`);
+      this.#connection.log(
+        `${this.#subject} cannot return ${messages}, so their deliveries ` +
+          `count: ${messageOf(error)}`,
+      );
     }
     this.#holdings.endReturn(deliveries);
   }
@@ -282,11 +373,17 @@ export class Consumer {
   async #extend(deliveries: Delivery[]): Promise<void> {
     for (let start = 0; start < deliveries.length; start += MAX_BATCH) {
       const batch = deliveries.slice(start, start + MAX_BATCH);
-      const session = await this.#own.get(), sentAt = now();
-      const { stale } = await this.#calls(session).extendMany(
-        { queue: this.#queue, receipts: receipts(batch), visibility_ms: this.#visibilityMs });
-      this.#lose(batch.filter((each) => stale.includes(each.message.receipt)),
-        "the queue has taken it back");
+      const session = await this.#own.get(),
+        sentAt = now();
+      const { stale } = await this.#calls(session).extendMany({
+        queue: this.#queue,
+        receipts: receipts(batch),
+        visibility_ms: this.#visibilityMs,
+      });
+      this.#lose(
+        batch.filter((each) => stale.includes(each.message.receipt)),
+        "the queue has taken it back",
+      );
       for (const each of batch) [each.session, each.confirmedAt] = [session, sentAt];
     }
   }
@@ -295,8 +392,9 @@ export class Consumer {
     for (const delivery of deliveries) {
       const { id } = delivery.message;
       if (this.#holdings.running.has(delivery)) {
-        (delivery.controller ??= new AbortController())
-          .abort(new TroupeError("cancelled", `message ${id} is lost: ${reason}`));
+        (delivery.controller ??= new AbortController()).abort(
+          new TroupeError("cancelled", `message ${id} is lost: ${reason}`),
+        );
       }
       if (this.#holdings.lose(delivery)) {
         this.#connection.log(`${this.#subject} skips the prefetched message ${id}: ${reason}`);

@@ -74,9 +74,13 @@ export class Holdings {
   /** Returns the message whose handler is due. `end` must follow. */
   start(): Delivery | undefined {
     const first = this.#waiting.at(0);
-    if (!first || this.phase === "aborting" || this.running.size >= this.#limits.concurrency ||
-        first.message.alone && this.#started > 0 ||
-        first.isPrefetched && (this.phase === "draining" || this.#isInDoubt(first))) {
+    if (
+      !first ||
+      this.phase === "aborting" ||
+      this.running.size >= this.#limits.concurrency ||
+      (first.message.alone && this.#started > 0) ||
+      (first.isPrefetched && (this.phase === "draining" || this.#isInDoubt(first)))
+    ) {
       return undefined;
     }
     this.running.add(first);
@@ -107,8 +111,11 @@ export class Holdings {
   endTake(messages: Message[], session: Session, sentAt: number): void {
     const free = this.#limits.concurrency - this.running.size;
     this.#waiting = messages.map((message, index) => ({
-      message, session, confirmedAt: sentAt, needsExtension: true,
-      isPrefetched: index >= free || message.alone && this.#started > 0,
+      message,
+      session,
+      confirmedAt: sentAt,
+      needsExtension: true,
+      isPrefetched: index >= free || (message.alone && this.#started > 0),
     }));
     [this.#take, this.#wasEmpty] = [undefined, messages.length === 0];
     if (this.#wasEmpty) return;
@@ -118,7 +125,7 @@ export class Holdings {
 
   /** Leaves the take's acks to `beginAcks`. */
   failTake(wereAcksRefused: boolean): void {
-    this.#finished.unshift(...this.#take?.acks ?? []);
+    this.#finished.unshift(...(this.#take?.acks ?? []));
     [this.#take, this.#acksDueAt] = [undefined, now()];
     if (wereAcksRefused) this.#acksRefusedUntil = now() + REFUSAL_MEMORY_MS;
   }
@@ -135,8 +142,11 @@ export class Holdings {
   get ackDelayMs(): number {
     if (this.#finished.length === 0) return Infinity;
     const first = this.#waiting.at(0);
-    return this.phase !== "taking" || this.#take?.waits ||
-      (first ? first.message.alone : now() < this.#acksRefusedUntil) ? 0 : this.#acksDueAt - now();
+    return this.phase !== "taking" ||
+      this.#take?.waits ||
+      (first ? first.message.alone : now() < this.#acksRefusedUntil)
+      ? 0
+      : this.#acksDueAt - now();
   }
 
   /** Ends a call of ack or release, whatever its outcome is. */
@@ -163,8 +173,11 @@ export class Holdings {
     if (room <= 0 || this.#isAlone) return undefined;
     // A waiting take forces the next acks into calls of their own.
     const waits = acks === 0 && (this.#wasEmpty || this.#started === 0);
-    return this.#take =
-      { count: Math.min(room, this.batch.count), acks: this.#finished.splice(0, acks), waits };
+    return (this.#take = {
+      count: Math.min(room, this.batch.count),
+      acks: this.#finished.splice(0, acks),
+      waits,
+    });
   }
 
   #beginRelease(): Delivery[] | undefined {

@@ -36,35 +36,53 @@ export class Queue<Data = unknown> {
   }
 
   /** Adds up to 500 messages atomically, and returns their ids. */
-  async putMany(inputs: readonly (PutOptions & { data: Data })[],
-    options: SignalOptions = {}): Promise<string[]> {
+  async putMany(
+    inputs: readonly (PutOptions & { data: Data })[],
+    options: SignalOptions = {},
+  ): Promise<string[]> {
     const { format = "json", component } = this.#options;
     const messages = inputs.map(({ data, dedupId, delay, group, priority, ttl }) => ({
-      data: encodeValue(data, format), dedup_id: dedupId, group, priority,
-      delay_ms: optionalMs(delay, "delay"), ttl_ms: optionalMs(ttl, "ttl"),
+      data: encodeValue(data, format),
+      dedup_id: dedupId,
+      group,
+      priority,
+      delay_ms: optionalMs(delay, "delay"),
+      ttl_ms: optionalMs(ttl, "ttl"),
     }));
     if (messages.some((message) => message.ttl_ms === 0)) {
       throw new RangeError("a ttl of 0 would never expire; pass at least 1 ms, or omit it");
     }
     if (messages.length === 0) return [];
     try {
-      return (await new Queues(via(this.#connection.shared), component)
-        .put({ queue: this.name, messages }, options)).ids;
+      return (
+        await new Queues(via(this.#connection.shared), component).put(
+          { queue: this.name, messages },
+          options,
+        )
+      ).ids;
     } catch (error) {
       if (!isResultGone(error)) throw error;
-      this.#connection.log(`the put to the queue ${this.name} has succeeded, but its ids are ` +
-        "lost; raise max_retry_bytes of tree.znode");
+      this.#connection.log(
+        `the put to the queue ${this.name} has succeeded, but its ids are ` +
+          "lost; raise max_retry_bytes of tree.znode",
+      );
       return messages.map(() => "");
     }
   }
 
   /**
    * Calls `handler` for each message, also across outages, and keeps the message hidden meanwhile.
-   * A return acknowledges the message, and an error redelivers it; see `Permanent` and `RetryLater`.
+   * A return acknowledges it, and an error redelivers it; see `Permanent` and `RetryLater`.
    */
-  async consume(handler: (message: Message<Data>) => unknown,
-    options: ConsumeOptions = {}): Promise<void> {
-    await new Consumer(this.#connection, this.name, { ...this.#options, ...options },
-      handler as (message: Message) => unknown).run();
+  async consume(
+    handler: (message: Message<Data>) => unknown,
+    options: ConsumeOptions = {},
+  ): Promise<void> {
+    await new Consumer(
+      this.#connection,
+      this.name,
+      { ...this.#options, ...options },
+      handler as (message: Message) => unknown,
+    ).run();
   }
 }

@@ -103,17 +103,27 @@ export class Attempt {
       this.#abortIfDue();
       return;
     }
-    const interval = Math.min(this.assignment.heartbeat_timeout_ms / 3 || Infinity,
-      this.output.progress === undefined ? Infinity : SEND_INTERVAL_MS);
-    if (!this.#isInHeartbeat && (session !== this.reportedIn || time - this.#heartbeatAt >= interval)) {
+    const interval = Math.min(
+      this.assignment.heartbeat_timeout_ms / 3 || Infinity,
+      this.output.progress === undefined ? Infinity : SEND_INTERVAL_MS,
+    );
+    if (
+      !this.#isInHeartbeat &&
+      (session !== this.reportedIn || time - this.#heartbeatAt >= interval)
+    ) {
       void this.#sendHeartbeat(time);
     }
   }
 
   #abortIfDue(): void {
-    if (this.stage === "over" || this.cancelledAt === undefined && !this.#isGraceOver) return;
-    this.#controller?.abort(new TroupeError("cancelled", `task ${this.assignment.name} ` +
-      (this.#isRevoked ? "was cancelled" : "may belong to another worker now")));
+    if (this.stage === "over" || (this.cancelledAt === undefined && !this.#isGraceOver)) return;
+    this.#controller?.abort(
+      new TroupeError(
+        "cancelled",
+        `task ${this.assignment.name} ` +
+          (this.#isRevoked ? "was cancelled" : "may belong to another worker now"),
+      ),
+    );
   }
 
   async #end(action: () => Promise<unknown>): Promise<void> {
@@ -131,23 +141,29 @@ export class Attempt {
   #describe(): Promise<TaskDetails> {
     const { job, run, task } = this.assignment;
     return this.worker.membership.call((tasks) =>
-      tasks.describeTask({ job, run, task, without_result: true }));
+      tasks.describeTask({ job, run, task, without_result: true }),
+    );
   }
 
   /** Returns whether the handler may run. */
   async #begin(): Promise<boolean> {
-    const { name } = this.assignment, { turns } = this.worker;
+    const { name } = this.assignment,
+      { turns } = this.worker;
     try {
       this.details ??= await this.#describe();
     } catch (error) {
       this.detailsError = error;
-      this.worker.log(`task ${name} will be cancelled if the session is lost, because its ` +
-        `worker_grace cannot be read: ${messageOf(error)}`);
+      this.worker.log(
+        `task ${name} will be cancelled if the session is lost, because its ` +
+          `worker_grace cannot be read: ${messageOf(error)}`,
+      );
     }
     for (const start = now(); turns.has(name) && this.cancelledAt === undefined;) {
       if (since(start) >= MAX_TURN_WAIT_MS) {
-        this.worker.log(`task ${name} starts beside its earlier attempt, which has not stopped ` +
-          `in ${MAX_TURN_WAIT_MS / 1000} s; make the handler obey its signal`);
+        this.worker.log(
+          `task ${name} starts beside its earlier attempt, which has not stopped ` +
+            `in ${MAX_TURN_WAIT_MS / 1000} s; make the handler obey its signal`,
+        );
         break;
       }
       await sleep(TURN_CHECK_MS);
@@ -160,12 +176,18 @@ export class Attempt {
 
   /** Returns `undefined` if the handler was cancelled, because it may then have returned early. */
   async #execute(): Promise<Outcome | undefined> {
-    const { name, secrets: names } = this.assignment, { worker, output } = this;
+    const { name, secrets: names } = this.assignment,
+      { worker, output } = this;
     const secrets: Record<string, string> = {};
     try {
-      if (this.details?.command) { // A leader of release 0.8.0 assigns such a task by its labels.
-        return this.#failure(classified("no-shell",
-          new Error("the task has a command, which only `troupe worker --shell` runs")));
+      if (this.details?.command) {
+        // A leader of release 0.8.0 assigns such a task by its labels.
+        return this.#failure(
+          classified(
+            "no-shell",
+            new Error("the task has a command, which only `troupe worker --shell` runs"),
+          ),
+        );
       }
       for (const secret of names) secrets[secret] = await readSecret(worker.secretsDir, secret);
     } catch (error) {
@@ -178,7 +200,8 @@ export class Attempt {
     const task = new Task(this, secrets);
     [this.stage, this.hasWork] = ["running", true];
     this.#heartbeatAt = this.#logAt = now();
-    let value: unknown, hasFailed = false;
+    let value: unknown,
+      hasFailed = false;
     try {
       value = await handlerTask.run(name, worker.handler, task);
     } catch (error) {
@@ -190,14 +213,22 @@ export class Attempt {
     if (hasFailed) return this.#failure(value);
     try {
       return output.success(encodeValue(value, worker.format), task.items, this.details);
-    } catch (error) { // A retry would repeat the handler's effects.
-      return this.#failure(error instanceof Permanent ? error : classified("InvalidResult",
-        new Permanent(`the result cannot be encoded: ${messageOf(error)}`)));
+    } catch (error) {
+      // A retry would repeat the handler's effects.
+      return this.#failure(
+        error instanceof Permanent
+          ? error
+          : classified(
+              "InvalidResult",
+              new Permanent(`the result cannot be encoded: ${messageOf(error)}`),
+            ),
+      );
     }
   }
 
   #failure(error: unknown): Outcome {
-    const outcome = this.output.failure(error, this.details), { name, run } = this.assignment;
+    const outcome = this.output.failure(error, this.details),
+      { name, run } = this.assignment;
     const key = this.details?.key && run.startsWith("h-") ? ` (key "${this.details.key}")` : "";
     if (!findCause(error, RetryLater)) {
       this.worker.log(`task ${name}${key} failed: ${String(outcome.output)}`);
@@ -210,7 +241,8 @@ export class Attempt {
     const answer = await this.worker.reports.send(this, report, isObsolete);
     if (!answer) return false;
     if (report.state === "running") this.reportedIn = answer.session;
-    if (answer.reply === "cancel" || answer.reply === "stale") this.cancel(answer.reply === "cancel");
+    if (answer.reply === "cancel" || answer.reply === "stale")
+      this.cancel(answer.reply === "cancel");
     return true;
   }
 
@@ -219,18 +251,22 @@ export class Attempt {
       await this.#report(outcome);
     } catch (error) {
       if (!hasCode(error, "limit_exceeded")) throw error;
-      await this.#report(this.#failure(
-        classified("result-too-large", new Permanent(messageOf(error)))));
+      await this.#report(
+        this.#failure(classified("result-too-large", new Permanent(messageOf(error)))),
+      );
     }
   }
 
   /** A lost task needs no report: the scheduler retries it, and counts no failure. */
   async #reportRestart(): Promise<void> {
-    this.worker.log(`task ${this.assignment.name} was cancelled, because the worker had no ` +
-      "session for its worker_grace");
+    this.worker.log(
+      `task ${this.assignment.name} was cancelled, because the worker had no ` +
+        "session for its worker_grace",
+    );
     if (!["running", "cancelling"].includes((await this.#describe()).state)) return;
     await this.#report({
-      state: "failed", error_class: "worker-restarted",
+      state: "failed",
+      error_class: "worker-restarted",
       output: "the worker lost its session during this attempt",
     });
   }
@@ -238,10 +274,10 @@ export class Attempt {
   async #sendHeartbeat(time: number): Promise<void> {
     const { progress } = this.output;
     const isObsolete = () =>
-      this.stage === "over" || this.#isGraceOver && this.#controller !== undefined;
+      this.stage === "over" || (this.#isGraceOver && this.#controller !== undefined);
     [this.#isInHeartbeat, this.#heartbeatAt] = [true, time];
     try {
-      if (!await this.#report({ state: "running", output: progress }, isObsolete)) return;
+      if (!(await this.#report({ state: "running", output: progress }, isObsolete))) return;
     } catch (error) {
       if (hasCode(error, "closed")) return;
       this.worker.log(`the heartbeats of task ${this.assignment.name} end: ${messageOf(error)}`);
@@ -255,14 +291,18 @@ export class Attempt {
 
   #sendLog(): Promise<void> {
     if (this.#logSending) return this.#logSending;
-    const { name, attempt, fence } = this.assignment, { membership } = this.worker;
+    const { name, attempt, fence } = this.assignment,
+      { membership } = this.worker;
     const chunks = [{ name, attempt, fence, ...this.output.takeLog() }];
     this.#logAt = now();
-    return this.#logSending = membership
+    return (this.#logSending = membership
       .call((tasks) => tasks.appendLogs({ worker: membership.name, chunks }))
       .catch((error: unknown) => {
         if (hasCode(error, "closed")) return;
         this.worker.log(`output of task ${name} is not stored: ${messageOf(error)}`);
-      }).finally(() => { this.#logSending = undefined; });
+      })
+      .finally(() => {
+        this.#logSending = undefined;
+      }));
   }
 }

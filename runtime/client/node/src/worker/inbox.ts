@@ -87,26 +87,42 @@ export class Inbox implements Receiver {
 
   /** Waits for a change of the assignments, and starts or cancels attempts to match. */
   async poll(signal: AbortSignal): Promise<void> {
-    const { membership } = this, endWait = (this.#waking = new AbortController()).signal;
+    const { membership } = this,
+      endWait = (this.#waking = new AbortController()).signal;
     const session = await membership.renew(() => this.#offer(), signal);
     this.#returnSurplus();
-    const cursor = this.#cursor?.registration === membership.registrations
-      ? this.#cursor.text : undefined;
-    const known = cursor ? undefined : new Map(this.#attempts), isDraining = this.#isDraining;
+    const cursor =
+      this.#cursor?.registration === membership.registrations ? this.#cursor.text : undefined;
+    const known = cursor ? undefined : new Map(this.#attempts),
+      isDraining = this.#isDraining;
     const isIdle =
       this.#attempts.size + this.#lingering.size === 0 && !this.#isOfferReduced && !isDraining;
     this.#cursor = undefined;
     this.#leftSincePoll.clear();
     this.#addedSincePoll.clear();
-    const reply = await membership.callIn(session, (tasks) => tasks.poll({
-      worker: membership.name, cursor,
-      known: known?.values().map((each) => each.assignment.name).toArray(),
-      wait_ms: isDraining === this.#isFinal && !endWait.aborted ? POLL_MS : 0,
-    }, { signal }), { endWait, isIdle });
+    const reply = await membership.callIn(
+      session,
+      (tasks) =>
+        tasks.poll(
+          {
+            worker: membership.name,
+            cursor,
+            known: known
+              ?.values()
+              .map((each) => each.assignment.name)
+              .toArray(),
+            wait_ms: isDraining === this.#isFinal && !endWait.aborted ? POLL_MS : 0,
+          },
+          { signal },
+        ),
+      { endWait, isIdle },
+    );
     this.progressAt = now();
 
     // The reply to a poll with a cursor has only the changes. A full poll settles any doubt.
-    let hasNew = false, hasUndelivered = false, isInDoubt = false;
+    let hasNew = false,
+      hasUndelivered = false,
+      isInDoubt = false;
     for (const name of cursor ? reply.removed : []) {
       const attempt = this.#byName.get(name);
       if (this.#addedSincePoll.has(name)) isInDoubt = true;
@@ -123,7 +139,12 @@ export class Inbox implements Receiver {
       if (assignment.cancelled) this.#attempts.get(key)?.cancel(true);
     }
     for (const attempt of known?.values() ?? []) this.#withdraw(attempt);
-    if (reply.cursor && !isInDoubt && !hasUndelivered && this.#byName.size === this.#attempts.size) {
+    if (
+      reply.cursor &&
+      !isInDoubt &&
+      !hasUndelivered &&
+      this.#byName.size === this.#attempts.size
+    ) {
       this.#cursor = { text: reply.cursor, registration: membership.registrations };
     }
     this.#isFinal = isDraining && !hasUndelivered;
@@ -156,8 +177,11 @@ export class Inbox implements Receiver {
     this.progressAt = now();
     this.#inSlots.delete(attempt);
     if (this.#lingering.get(attempt)) {
-      this.log(`the handler of task ${attempt.assignment.name} has returned ` +
-        `${secondsSinceCancellation(attempt)} s after its cancellation, so its slot is free again`);
+      this.log(
+        `the handler of task ${attempt.assignment.name} has returned ` +
+          `${secondsSinceCancellation(attempt)} s after its cancellation, ` +
+          "so its slot is free again",
+      );
       this.wake();
     }
     this.#lingering.delete(attempt);
@@ -170,20 +194,23 @@ export class Inbox implements Receiver {
     if (this.turns.get(name) === attempt) this.turns.delete(name);
     this.#waiting.delete(attempt);
     this.unended.delete(attempt);
-    if (this.#isOfferReduced || this.isStopping && this.unended.size === 0) this.wake();
+    if (this.#isOfferReduced || (this.isStopping && this.unended.size === 0)) this.wake();
   }
 
   /** Does everything that depends on time. */
   tick(): void {
-    const time = now(), session = this.membership.live;
+    const time = now(),
+      session = this.membership.live;
     for (const attempt of this.#inSlots) attempt.tick(time, session);
     for (const [attempt, isHung] of this.#lingering) {
       if (isHung || attempt.stage !== "running") continue;
       if (time - (attempt.cancelledAt ?? time) < HUNG_AFTER_MS) continue;
       this.#lingering.set(attempt, true);
-      this.log(`the handler of task ${attempt.assignment.name} has not returned ` +
-        `${secondsSinceCancellation(attempt)} s after its cancellation, and still occupies a ` +
-        "slot; pass task.signal to its calls, or restart the worker");
+      this.log(
+        `the handler of task ${attempt.assignment.name} has not returned ` +
+          `${secondsSinceCancellation(attempt)} s after its cancellation, and still occupies a ` +
+          "slot; pass task.signal to its calls, or restart the worker",
+      );
       this.wake();
     }
     if (this.#leftSinceReports.size > 0 && this.unended.size === 0) this.#leftSinceReports.clear();
@@ -196,14 +223,19 @@ export class Inbox implements Receiver {
   }
 
   #hung(): string[] {
-    return [...this.#lingering].filter(([, isHung]) => isHung).map(([each]) => each.assignment.name);
+    return [...this.#lingering]
+      .filter(([, isHung]) => isHung)
+      .map(([each]) => each.assignment.name);
   }
 
   #offer(): Offer {
     const hung = this.#hung();
     // Overdue outcomes come first, or the scheduler might assign their tasks again.
-    const slots = this.membership.live && !this.#isOfferReduced ||
-      !this.unended.values().some((each) => each.isOverdue) ? this.#slots - hung.length : 0;
+    const slots =
+      (this.membership.live && !this.#isOfferReduced) ||
+      !this.unended.values().some((each) => each.isOverdue)
+        ? this.#slots - hung.length
+        : 0;
     [this.#isOfferReduced, this.#isDraining] = [slots < this.#slots, this.isStopping];
     return { slots, hung, load: this.load, isDraining: this.isStopping };
   }

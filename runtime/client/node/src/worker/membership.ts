@@ -58,28 +58,37 @@ export class Membership {
     this.#warnIfBlocked();
     const session = await this.#own.get([signal]);
     if (!this.session) await this.#claimName(session, signal);
-    const current = offer(), record = this.#recordOf(current);
+    const current = offer(),
+      record = this.#recordOf(current);
     const isNeeded = session !== this.session || current.isDraining !== this.#isDraining;
     if (!isNeeded && record === this.#record) return session;
     try {
       this.#record = "";
       this.registrations++;
-      await this.callIn(session, (tasks) => tasks.register({ worker: this.name, record }, { signal }));
+      await this.callIn(session, (tasks) =>
+        tasks.register({ worker: this.name, record }, { signal }),
+      );
       [this.session, this.#record, this.#isDraining] = [session, record, current.isDraining];
       this.#hasWarned = false;
     } catch (error) {
-      if (isNeeded || isInterruption(error) || session.signal.aborted || signal.aborted) throw error;
-      if (!this.#hasWarned) { // For example, a quota is full.
+      if (isNeeded || isInterruption(error) || session.signal.aborted || signal.aborted)
+        throw error;
+      if (!this.#hasWarned) {
+        // For example, a quota is full.
         this.#connection.log(
-          `the worker goes on, but cannot update its load or slots: ${messageOf(error)}`);
+          `the worker goes on, but cannot update its load or slots: ${messageOf(error)}`,
+        );
       }
       this.#hasWarned = true;
     }
     return session;
   }
 
-  async callIn<T>(session: Session, action: (tasks: Tasks) => Promise<T>,
-    wait: Pick<Request, "endWait" | "isIdle"> = {}): Promise<T> {
+  async callIn<T>(
+    session: Session,
+    action: (tasks: Tasks) => Promise<T>,
+    wait: Pick<Request, "endWait" | "isIdle"> = {},
+  ): Promise<T> {
     const caller = via(session, { ...wait, isUrgent: true, callingTask: undefined });
     try {
       return await action(new Tasks(caller, this.#settings.component));
@@ -104,7 +113,7 @@ export class Membership {
           hasWarned = true;
         }
       }
-      if (!await sleep(CHECK_MS, [this.#closing.signal])) {
+      if (!(await sleep(CHECK_MS, [this.#closing.signal]))) {
         throw new TroupeError("closed", "the worker has ended");
       }
     }
@@ -118,10 +127,14 @@ export class Membership {
   #recordOf({ slots, hung, load, isDraining }: Offer): string {
     const { labels = [], jobs, resources = {}, secretsDir } = this.#settings;
     const lines = [
-      `slots: ${slots}`, `labels: ${labels.join()}`, `jobs: ${jobs.join()}`, `load: ${load}`,
+      `slots: ${slots}`,
+      `labels: ${labels.join()}`,
+      `jobs: ${jobs.join()}`,
+      `load: ${load}`,
       `draining: ${isDraining ? "yes" : "no"}`,
       `features: env${secretsDir ? ",secrets,masking" : ""},no-commands,next-task,brief-polls`,
-      ...Object.entries(resources).map(([name, amount]) => `resource-${name}: ${amount}`)];
+      ...Object.entries(resources).map(([name, amount]) => `resource-${name}: ${amount}`),
+    ];
     if (hung.length > 0) {
       lines.push(`hung-slots: ${hung.length}`, `hung: ${hung.slice(0, MAX_NAMED_TASKS).join()}`);
     }
@@ -133,23 +146,37 @@ export class Membership {
     const { slots, labels = [], jobs, resources = {}, namePrefix } = this.#settings;
     // The server checks settings more strictly than a record. They lack the features, so the
     // worker takes no task yet.
-    const claim = () => this.callIn(session, (tasks) => tasks.register({
-      worker: this.name, draining: true, slots, labels: [...labels], jobs: [...jobs],
-      resources: Object.entries(resources).map(([name, amount]) => ({ name, amount })),
-    }, { signal }));
+    const claim = () =>
+      this.callIn(session, (tasks) =>
+        tasks.register(
+          {
+            worker: this.name,
+            draining: true,
+            slots,
+            labels: [...labels],
+            jobs: [...jobs],
+            resources: Object.entries(resources).map(([name, amount]) => ({ name, amount })),
+          },
+          { signal },
+        ),
+      );
     try {
       await claim().catch(async (error: unknown) => {
         if (namePrefix || !hasCode(error, "no_auth")) throw error;
-        const user = (await new Server(session).identity({ signal })).identities
-          ?.find(({ scheme, id }) => scheme === "user" && /^[\w-]{1,40}$/.test(id ?? ""))?.id;
+        const user = (await new Server(session).identity({ signal })).identities?.find(
+          ({ scheme, id }) => scheme === "user" && /^[\w-]{1,40}$/.test(id ?? ""),
+        )?.id;
         if (!user) throw error;
         this.name = uniqueName(user);
         await claim();
       });
     } catch (error) {
       if (namePrefix || !hasCode(error, "no_auth")) throw error;
-      throw new TroupeError("no_auth", `${messageOf(error)}, or set a namePrefix that the user owns`,
-        fieldsOf(error));
+      throw new TroupeError(
+        "no_auth",
+        `${messageOf(error)}, or set a namePrefix that the user owns`,
+        fieldsOf(error),
+      );
     }
   }
 
@@ -157,8 +184,10 @@ export class Membership {
     const { session } = this;
     if (!session?.signal.aborted || !session.blockedMs || session === this.#blocked) return;
     this.#blocked = session;
-    this.#connection.log(`the worker ${this.name} has lost its session, because this process was ` +
-      `blocked for at least ${session.blockedMs} ms, so its tasks may run again; move long ` +
-      "computations to a worker thread, or raise sessionTimeout");
+    this.#connection.log(
+      `the worker ${this.name} has lost its session, because this process was ` +
+        `blocked for at least ${session.blockedMs} ms, so its tasks may run again; move long ` +
+        "computations to a worker thread, or raise sessionTimeout",
+    );
   }
 }

@@ -19,8 +19,10 @@ export function classified(name: string, error: Error): Error {
 }
 
 export function tooLarge(excess: string): Error {
-  return classified("result-too-large", new Permanent(
-    `${excess} are allowed, so store the data elsewhere and return its location`));
+  return classified(
+    "result-too-large",
+    new Permanent(`${excess} are allowed, so store the data elsewhere and return its location`),
+  );
 }
 
 /** Shortens a message for the server, which takes no lone surrogate. */
@@ -75,23 +77,32 @@ export class Output {
 
   /** Its errors are permanent, because a retry would repeat the handler's effects. */
   success(result: Bytes, items: Bytes[], details: TaskDetails | undefined): Outcome {
-    const { mask } = this, use = details?.result_use, size = Buffer.byteLength(result);
+    const { mask } = this,
+      use = details?.result_use,
+      size = Buffer.byteLength(result);
     const itemBytes = items.reduce((sum, item) => sum + Buffer.byteLength(item), 0);
     if (items.length > MAX_ITEMS || itemBytes > MAX_ITEMS_BYTES) {
-      throw tooLarge(`the items number ${items.length} and have ${itemBytes} bytes; at most ` +
-        `${MAX_ITEMS} with ${MAX_ITEMS_BYTES} bytes`);
+      throw tooLarge(
+        `the items number ${items.length} and have ${itemBytes} bytes; at most ` +
+          `${MAX_ITEMS} with ${MAX_ITEMS_BYTES} bytes`,
+      );
     }
     if (size > MAX_RESULT_BYTES) {
-      if (use !== "none") throw tooLarge(`the result has ${size} bytes; at most ${MAX_RESULT_BYTES}`);
+      if (use !== "none")
+        throw tooLarge(`the result has ${size} bytes; at most ${MAX_RESULT_BYTES}`);
       result = "";
     }
     const hasMaskedItem = items.some((item) => mask?.changes(item));
     const isMasked = mask?.changes(result);
-    if (hasMaskedItem || isMasked && use === "whole") {
-      throw classified("secret_in_output", new Permanent(
-        `${hasMaskedItem ? "an item" : "the result"} contains the value of a secret, and other ` +
-        "tasks would read *** in its place; leave the value out, or move it from `secrets` to " +
-        "`env` if it is not secret"));
+    if (hasMaskedItem || (isMasked && use === "whole")) {
+      throw classified(
+        "secret_in_output",
+        new Permanent(
+          `${hasMaskedItem ? "an item" : "the result"} contains the value of a secret, and other ` +
+            "tasks would read *** in its place; leave the value out, or move it from " +
+            "`secrets` to `env` if it is not secret",
+        ),
+      );
     }
     const outcome: Outcome = { state: "succeeded", output: result };
     if (items.length > 0) outcome.items = items;
@@ -102,12 +113,15 @@ export class Output {
   }
 
   failure(error: unknown, details: TaskDetails | undefined): Outcome {
-    const retry = !findCause(error, Permanent), later = retry && findCause(error, RetryLater);
+    const retry = !findCause(error, Permanent),
+      later = retry && findCause(error, RetryLater);
     // `inspect` would also print the error's fields, in which it may escape or cut a secret.
-    const plain = error instanceof Error ? error.stack ?? error.message : messageOf(error);
+    const plain = error instanceof Error ? (error.stack ?? error.message) : messageOf(error);
     this.write(`${later ? later.message : this.mask ? plain : inspect(error)}\n`);
     return {
-      state: "failed", retry, output: errorText(this.masked(messageOf(error))),
+      state: "failed",
+      retry,
+      output: errorText(this.masked(messageOf(error))),
       error_class: this.masked(classOf(later || error, details?.error_classes ?? [])),
       retry_after_ms: later ? later.delayMs : undefined,
     };

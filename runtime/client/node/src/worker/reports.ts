@@ -39,7 +39,7 @@ export class Reports {
     this.#receiver = receiver;
   }
 
-  /** Waits through outages. Returns `undefined` if the report became obsolete before it was sent. */
+  /** Waits through outages. Returns `undefined` for a report that became obsolete. */
   send(attempt: Attempt, report: Outcome, isObsolete?: () => boolean): Promise<Reply | undefined> {
     const pending = { ...Promise.withResolvers<Reply | undefined>(), attempt, report, isObsolete };
     this.#queue.push(pending);
@@ -53,8 +53,8 @@ export class Reports {
     for (await new Promise(setImmediate); this.#queue.length > 0; await new Promise(setImmediate)) {
       let bytes = 0;
       const excess = this.#queue.findIndex(({ report }, index) => {
-        bytes += report.items ? Infinity : report.output?.length ?? 0;
-        return index === MAX_REPORTS || index > 0 && bytes > MAX_OUTPUT_BYTES;
+        bytes += report.items ? Infinity : (report.output?.length ?? 0);
+        return index === MAX_REPORTS || (index > 0 && bytes > MAX_OUTPUT_BYTES);
       });
       await this.#sendBatch(this.#queue.splice(0, excess < 0 ? Infinity : excess));
     }
@@ -66,17 +66,31 @@ export class Reports {
       await this.#membership.call(async (tasks, session) => {
         const due = batch.filter((each) => !each.isObsolete?.());
         if (due.length === 0) return;
-        const reports = due.map(({ attempt: { assignment: { name, attempt, fence } }, report }) =>
-          ({ name, attempt, fence, ...report }));
+        const reports = due.map(
+          ({
+            attempt: {
+              assignment: { name, attempt, fence },
+            },
+            report,
+          }) => ({ name, attempt, fence, ...report }),
+        );
         const outcomes = reports.filter(({ state }) => state === "succeeded" || state === "failed");
         const { replies, next } = await tasks.report({
-          worker: this.#membership.name, reports,
+          worker: this.#membership.name,
+          reports,
           start_next: this.#receiver.beginReports() ? outcomes.length : 0,
         });
-        due.forEach((each, index) => { each.resolve({ reply: replies[index], session }); });
-        const ended = due.filter((each, index) =>
-          replies[index] === "accepted" && each.report.state !== "running");
-        this.#receiver.endReports(ended.map((each) => each.attempt), next, session);
+        due.forEach((each, index) => {
+          each.resolve({ reply: replies[index], session });
+        });
+        const ended = due.filter(
+          (each, index) => replies[index] === "accepted" && each.report.state !== "running",
+        );
+        this.#receiver.endReports(
+          ended.map((each) => each.attempt),
+          next,
+          session,
+        );
       });
       for (const each of batch) each.resolve(undefined);
     } catch (error) {

@@ -8,24 +8,35 @@ const MIN_LINE_BYTES = 6;
 // Escaped line ends count too, because a JSON key file holds a whole PEM key in one string.
 const LINE_END = /[\r\n]|\\[rn]/;
 // These lines reveal nothing: punctuation, PEM's armour, or a heading of YAML, JSON or INI.
-const TRIVIAL_LINES = [/^[^0-9A-Za-z\u0080-\uffff]*$/, /^-----(BEGIN|END) [^-]*-----$/,
-  /^["[]*[A-Za-z_ -]*(:|": [{[])$/, /^\[["[]*[A-Za-z_ -]*\]$/];
+const TRIVIAL_LINES = [
+  /^[^0-9A-Za-z\u0080-\uffff]*$/,
+  /^-----(BEGIN|END) [^-]*-----$/,
+  /^["[]*[A-Za-z_ -]*(:|": [{[])$/,
+  /^\[["[]*[A-Za-z_ -]*\]$/,
+];
 
 /** Returns the content of the file `name`, without a final line end. */
 export async function readSecret(directory: string | undefined, name: string): Promise<string> {
   if (!/^[A-Za-z_]\w{0,127}$/.test(name)) {
-    throw new Error(`"${name.slice(0, 80)}" is not a valid name of a secret; use up to 128 ` +
-      "letters, digits and _, and no digit first");
+    throw new Error(
+      `"${name.slice(0, 80)}" is not a valid name of a secret; use up to 128 ` +
+        "letters, digits and _, and no digit first",
+    );
   }
-  if (!directory) throw new Error(`the task needs the secret ${name}; give the worker a secretsDir`);
-  const path = join(directory, name), status = await stat(path).catch(() => undefined);
-  if (!status?.isFile()) { // Opening a pipe could block.
+  if (!directory)
+    throw new Error(`the task needs the secret ${name}; give the worker a secretsDir`);
+  const path = join(directory, name),
+    status = await stat(path).catch(() => undefined);
+  if (!status?.isFile()) {
+    // Opening a pipe could block.
     throw new Error(`the secret ${name} is missing; create the file ${path}`);
   }
   const content = status.size <= MAX_SECRET_BYTES ? await readFile(path) : undefined;
   if (!content || !isUtf8(content) || content.includes(0)) {
-    throw new Error(`the secret ${path} must be UTF-8 text of at most ${MAX_SECRET_BYTES} bytes, ` +
-      "without a zero byte");
+    throw new Error(
+      `the secret ${path} must be UTF-8 text of at most ${MAX_SECRET_BYTES} bytes, ` +
+        "without a zero byte",
+    );
   }
   return content.toString().replace(/\r?\n$/, "");
 }
@@ -33,9 +44,14 @@ export async function readSecret(directory: string | undefined, name: string): P
 /** A secret is hidden as it is, trimmed, with single spaces as `echo` prints it, and by lines. */
 function formsOf(secret: string): string[] {
   const trimmed = secret.replace(/^[ \t-\r]+|[ \t-\r]+$/g, "");
-  const lines = secret.split(LINE_END).map((line) => line.replace(/^[ \t,]+|[ \t,]+$/g, ""))
-    .filter((line) => Buffer.byteLength(line) >= MIN_LINE_BYTES &&
-      !TRIVIAL_LINES.some((pattern) => pattern.test(line)));
+  const lines = secret
+    .split(LINE_END)
+    .map((line) => line.replace(/^[ \t,]+|[ \t,]+$/g, ""))
+    .filter(
+      (line) =>
+        Buffer.byteLength(line) >= MIN_LINE_BYTES &&
+        !TRIVIAL_LINES.some((pattern) => pattern.test(line)),
+    );
   return [secret, trimmed, trimmed.replace(/[ \t\n]+/g, " "), ...lines];
 }
 
@@ -52,7 +68,8 @@ export class Mask {
 
   constructor(secrets: string[]) {
     this.#secrets = secrets;
-    this.#values = [...new Set(secrets.flatMap(formsOf))].filter(Boolean)
+    this.#values = [...new Set(secrets.flatMap(formsOf))]
+      .filter(Boolean)
       .map((form) => Buffer.from(form).toString("latin1"));
   }
 
@@ -67,10 +84,16 @@ export class Mask {
 
   feed(chunk: Buffer, isLast: boolean): Buffer {
     const text = this.#held + chunk.toString("latin1");
-    let masked = "", at = 0;
+    let masked = "",
+      at = 0;
     for (; at < text.length; at++) {
-      if (!isLast && this.#values.some((value) =>
-        text.length - at < value.length && value.startsWith(text.slice(at)))) break;
+      if (
+        !isLast &&
+        this.#values.some(
+          (value) => text.length - at < value.length && value.startsWith(text.slice(at)),
+        )
+      )
+        break;
       for (const value of this.#values) {
         if (value.length > this.#hidden && text.startsWith(value, at)) this.#hidden = value.length;
       }

@@ -9,8 +9,9 @@ import { classified } from "./output.ts";
 const MAX_PROGRESS_LENGTH = 1000; // The scheduler keeps no more.
 
 /** Its value is the task's result. An error fails the attempt; see `Permanent` and `RetryLater`. */
-export type TaskHandler<Data = unknown, Result = unknown> =
-  (task: Task<Data>) => Result | PromiseLike<Result>;
+export type TaskHandler<Data = unknown, Result = unknown> = (
+  task: Task<Data>,
+) => Result | PromiseLike<Result>;
 
 /** One attempt of a task. */
 export class Task<Data = unknown> {
@@ -51,10 +52,16 @@ export class Task<Data = unknown> {
     const { details, detailsError, worker } = this.#attempt;
     if (!details) throw detailsError;
     try {
-      return (this.#data ??= { value: decodeValue(details.parameters, worker.format) as Data }).value;
+      return (this.#data ??= { value: decodeValue(details.parameters, worker.format) as Data })
+        .value;
     } catch (cause) {
-      throw classified("InvalidParameters", new Permanent(`the parameters of run ${this.run} of ` +
-        `job ${this.job} are not JSON: ${messageOf(cause)}`));
+      throw classified(
+        "InvalidParameters",
+        new Permanent(
+          `the parameters of run ${this.run} of ` +
+            `job ${this.job} are not JSON: ${messageOf(cause)}`,
+        ),
+      );
     }
   }
 
@@ -103,14 +110,24 @@ export class Task<Data = unknown> {
 
   /** Like `resultOf`, but returns one result for each item of a fanned-out task, in order. */
   async resultsOf<Result = unknown>(task: string): Promise<Result[]> {
-    return await this.#read(task, true) as Result[];
+    return (await this.#read(task, true)) as Result[];
   }
 
   async #read(task: string, items: boolean): Promise<unknown[]> {
-    const { worker } = this.#attempt, { job, run } = this, results: unknown[] = [];
+    const { worker } = this.#attempt,
+      { job, run } = this,
+      results: unknown[] = [];
     for (let total = Infinity; results.length < total;) {
       const page = await worker.membership.call((tasks) =>
-        tasks.readResults({ job, runs: [run], task, items, upstream: true, offset: results.length }));
+        tasks.readResults({
+          job,
+          runs: [run],
+          task,
+          items,
+          upstream: true,
+          offset: results.length,
+        }),
+      );
       results.push(...page.outcomes.map((outcome) => valueOf(outcome, worker.format, run)));
       total = page.total;
     }

@@ -74,9 +74,11 @@ export class Worker implements AsyncDisposable {
   }
 
   async #run({ load = 0, signal: stopSignal }: WorkerSettings): Promise<void> {
-    const inbox = this.#inbox, connection = this.#connection;
+    const inbox = this.#inbox,
+      connection = this.#connection;
     using ending = new Linked([connection.closed]);
-    const { signal } = ending, forget = onAbort([stopSignal], () => void this.stop());
+    const { signal } = ending,
+      forget = onAbort([stopSignal], () => void this.stop());
     if (stopSignal?.aborted) void this.stop();
     void this.#tick(ending);
     try {
@@ -84,9 +86,14 @@ export class Worker implements AsyncDisposable {
       else await this.#followLoad(load, signal);
       while (!inbox.isDrained) {
         // The name is taken only while the server removes the lost session's znodes.
-        await connection.retry("the worker", [signal],
-          async () => { if (!inbox.isDrained) await inbox.poll(signal); },
-          (error) => isInterruption(error) || hasCode(error, "node_exists"));
+        await connection.retry(
+          "the worker",
+          [signal],
+          async () => {
+            if (!inbox.isDrained) await inbox.poll(signal);
+          },
+          (error) => isInterruption(error) || hasCode(error, "node_exists"),
+        );
       }
       const start = now();
       while (inbox.unended.size > 0 && inbox.membership.live && since(start) < STOP_WAIT_MS) {
@@ -111,15 +118,20 @@ export class Worker implements AsyncDisposable {
       if (!inbox.isStopping || inbox.isExecuting) continue;
       const limit = inbox.hasWork ? this.#connection.sessionTimeoutMs : CLOSE_TIMEOUT_MS;
       if (since(Math.max(inbox.progressAt, this.#stoppedAt)) >= limit) {
-        ending.abort(new TroupeError("outcome_unknown",
-          "the worker has stopped in an outage, so its last tasks may run again"));
+        ending.abort(
+          new TroupeError(
+            "outcome_unknown",
+            "the worker has stopped in an outage, so its last tasks may run again",
+          ),
+        );
       }
     }
   }
 
   /** Waits briefly for the first value, so that a busy worker does not register as idle. */
   async #followLoad(read: () => number | PromiseLike<number>, signal: AbortSignal): Promise<void> {
-    const inbox = this.#inbox, wasRead = new AbortController();
+    const inbox = this.#inbox,
+      wasRead = new AbortController();
     const follow = async () => {
       let isFailing = false;
       do {
@@ -130,8 +142,10 @@ export class Worker implements AsyncDisposable {
           [inbox.load, isFailing] = [value, false];
         } catch (error) {
           if (!isFailing) {
-            inbox.log(`the worker's load stays ${inbox.load} until its load function returns a ` +
-              `number: ${messageOf(error)}`);
+            inbox.log(
+              `the worker's load stays ${inbox.load} until its load function returns a ` +
+                `number: ${messageOf(error)}`,
+            );
           }
           isFailing = true;
         }

@@ -10,8 +10,11 @@ const commands = new Map<string, Command>();
 let troupe: Troupe;
 
 async function hold(command: Command, options: LockOptions): Promise<void> {
-  const { signal, fields: { path, data } } = command;
-  await using lock = command.lock = await troupe.lock(path, { ...options, data, signal });
+  const {
+    signal,
+    fields: { path, data },
+  } = command;
+  await using lock = (command.lock = await troupe.lock(path, { ...options, data, signal }));
   command.emit("held", { token: lock.token });
   await Promise.race([aborted(signal), aborted(lock.signal)]);
   if (lock.signal.aborted) command.emit("lost");
@@ -33,10 +36,16 @@ async function nest(command: Command): Promise<void> {
 }
 
 async function partitions(command: Command): Promise<void> {
-  const groups = new Groups(troupe), member = { group: command.fields.group, member: "driver" };
+  const groups = new Groups(troupe),
+    member = { group: command.fields.group, member: "driver" };
   const { incarnation } = await groups.join(member);
   for (let found; !found?.owned.length;) {
-    found = await groups.assignment({ ...member, incarnation, etag: found?.etag, wait_ms: 300_000 });
+    found = await groups.assignment({
+      ...member,
+      incarnation,
+      etag: found?.etag,
+      wait_ms: 300_000,
+    });
     if (found.owned.length) command.emit("held", { token: found.owned[0].token });
   }
 }
@@ -57,28 +66,47 @@ async function run(command: Command, target: Command): Promise<unknown> {
   switch (c.op) {
     case "connect":
       troupe = await connect({
-        servers: c.servers, token: c.token, waitForServer: c.wait_for_server, timeout: c.timeout_ms,
-        sessionTimeout: c.session_timeout_ms, tls: c.ca ? { ca: readFileSync(c.ca) } : undefined,
+        servers: c.servers,
+        token: c.token,
+        waitForServer: c.wait_for_server,
+        timeout: c.timeout_ms,
+        sessionTimeout: c.session_timeout_ms,
+        tls: c.ca ? { ca: readFileSync(c.ca) } : undefined,
       });
       return;
     case "create":
       return troupe.create(c.path, c.data, { ephemeral: c.ephemeral, sequential: c.sequential });
-    case "get": return (await troupe.get(c.path)).data.toString();
-    case "put": return troupe.queue(c.queue, TEXT).put(c.data);
-    case "purge": return String((await new Queues(troupe).purge({ queue: c.queue })).messages);
-    case "publish": return void await new Topics(troupe).publish({ topic: c.topic, data: c.data });
-    case "append": return troupe.topic(c.topic, TEXT).publish(c.data, { dedupId: c.dedup_id });
-    case "add": return String((await new Sync(troupe).add({ name: c.counter })).value);
-    case "leader": return (await troupe.leader(c.path))?.toString() ?? "";
-    case "drain_worker": return void await new Tasks(troupe).drainWorker({ worker: c.worker });
-    case "check": return target.lock?.signal.aborted ? "lost" : "held";
+    case "get":
+      return (await troupe.get(c.path)).data.toString();
+    case "put":
+      return troupe.queue(c.queue, TEXT).put(c.data);
+    case "purge":
+      return String((await new Queues(troupe).purge({ queue: c.queue })).messages);
+    case "publish":
+      return void (await new Topics(troupe).publish({ topic: c.topic, data: c.data }));
+    case "append":
+      return troupe.topic(c.topic, TEXT).publish(c.data, { dedupId: c.dedup_id });
+    case "add":
+      return String((await new Sync(troupe).add({ name: c.counter })).value);
+    case "leader":
+      return (await troupe.leader(c.path))?.toString() ?? "";
+    case "drain_worker":
+      return void (await new Tasks(troupe).drainWorker({ worker: c.worker }));
+    case "check":
+      return target.lock?.signal.aborted ? "lost" : "held";
     case "write":
-      return void await troupe.txn(
-        [target.lock!.guard(), { op: "create", path: c.path, data: c.data, sequential: true }]);
-    case "finish": return target.finishes.get(c.message)?.(c);
-    case "log": return target.task?.write(c.data);
-    case "progress": return target.task?.progress(c.data);
-    case "stop": return target.abort();
+      return void (await troupe.txn([
+        target.lock!.guard(),
+        { op: "create", path: c.path, data: c.data, sequential: true },
+      ]));
+    case "finish":
+      return target.finishes.get(c.message)?.(c);
+    case "log":
+      return target.task?.write(c.data);
+    case "progress":
+      return target.task?.progress(c.data);
+    case "stop":
+      return target.abort();
     case "watch": {
       const watch = await troupe.watch(c.path, { recursive: true, signal });
       command.emit("ready");
@@ -87,30 +115,54 @@ async function run(command: Command, target: Command): Promise<unknown> {
       }
       return;
     }
-    case "lock": return hold(command, { kind: c.kind });
-    case "elect": return hold(command, { kind: "leader" });
-    case "permits": return hold(command, { permits: c.permits, count: c.count, timeout: c.wait_ms });
-    case "nest": return nest(command);
-    case "partitions": return partitions(command);
-    case "take": return take(command);
-    case "work": return work(troupe, command);
+    case "lock":
+      return hold(command, { kind: c.kind });
+    case "elect":
+      return hold(command, { kind: "leader" });
+    case "permits":
+      return hold(command, { permits: c.permits, count: c.count, timeout: c.wait_ms });
+    case "nest":
+      return nest(command);
+    case "partitions":
+      return partitions(command);
+    case "take":
+      return take(command);
+    case "work":
+      return work(troupe, command);
     case "consume":
-      return troupe.queue<string>(c.queue, TEXT).consume(
-        ({ data, deliveries, signal }) =>
-          command.handle(troupe, "message", { data, deliveries }, signal),
-        {
-          visibility: c.visibility_ms, concurrency: c.concurrency, prefetch: c.prefetch,
-          retryDelay: c.retry_delay_ms, signal,
-        });
+      return troupe
+        .queue<string>(c.queue, TEXT)
+        .consume(
+          ({ data, deliveries, signal }) =>
+            command.handle(troupe, "message", { data, deliveries }, signal),
+          {
+            visibility: c.visibility_ms,
+            concurrency: c.concurrency,
+            prefetch: c.prefetch,
+            retryDelay: c.retry_delay_ms,
+            signal,
+          },
+        );
     case "subscribe":
-      return troupe.topic<string>(c.topic, TEXT).consume(c.group,
-        ({ data, offset, token }) => c.instant ||
+      return troupe.topic<string>(c.topic, TEXT).consume(
+        c.group,
+        ({ data, offset, token }) =>
+          c.instant ||
           command.handle(troupe, "record", { data, offset, token }).catch(() => {
             throw new TroupeError("handler_failed", "the handler has failed");
           }),
-        { from: c.latest ? "latest" : "earliest", takeover: c.takeover, skipMissed: c.skip_missed, signal });
+        {
+          from: c.latest ? "latest" : "earliest",
+          takeover: c.takeover,
+          skipMissed: c.skip_missed,
+          signal,
+        },
+      );
     case "register": {
-      await using registration = await troupe.register(c.service, { address: c.address, port: c.port });
+      await using registration = await troupe.register(c.service, {
+        address: c.address,
+        port: c.port,
+      });
       command.emit("registered", { instance: registration.id });
       await aborted(signal);
       return;
@@ -122,20 +174,27 @@ async function run(command: Command, target: Command): Promise<unknown> {
 function fieldsOf(error: Error): object {
   const start = error instanceof StartError ? error : undefined;
   return {
-    message: error.message, key: start?.holder?.key, full: start?.recipeCode === "job_full",
+    message: error.message,
+    key: start?.holder?.key,
+    full: start?.recipeCode === "job_full",
     code: error instanceof TroupeError ? error.code : error.name,
-    started: start?.started.map((run) => run.key), in_doubt: start?.uncertain.map((run) => run.key),
+    started: start?.started.map((run) => run.key),
+    in_doubt: start?.uncertain.map((run) => run.key),
   };
 }
 
 for await (const line of createInterface(process.stdin)) {
-  const command = new Command(JSON.parse(line) as Fields), { id, target } = command.fields;
+  const command = new Command(JSON.parse(line) as Fields),
+    { id, target } = command.fields;
   commands.set(id, command);
   run(command, commands.get(target) ?? command).then(
-    (result) => { command.emit("done", { result }); },
+    (result) => {
+      command.emit("done", { result });
+    },
     (error: Error) => {
       if (error === command.signal.reason) command.emit("done");
       else command.emit("error", fieldsOf(error));
-    });
+    },
+  );
 }
 await (troupe! as Troupe | undefined)?.close(); // Nothing may keep the process alive after this.
