@@ -1,6 +1,7 @@
 """Tasks with which a test calls a worker's function directly. They need no server."""
 
 import base64
+import itertools
 from collections.abc import Mapping
 from typing import Any
 
@@ -8,7 +9,7 @@ from . import _lazy, _worker
 from ._core import task as core
 from ._core.job_requests import Key, key_text, run_name
 from ._core.port import Port
-from ._errors import NoNode
+from ._errors import NoNode, NoResult
 from ._threads import ThreadPort
 from ._values import Json, encode_value
 
@@ -26,16 +27,17 @@ class _Upstream:
         self._results = results
 
     async def call(self, method: str, /, **parameters: object) -> Json:
-        assert method == "describe_task"
-        if (name := str(parameters["task"])) in self._results:
-            return {"fanned_out": False, **_field("result", self._results[name])}
-        items = 0
-        while f"{name}~{items}" in self._results:
-            items += 1
-        if not items:
+        assert method == "read_results"
+        name = str(parameters["task"])
+        names = [name] if name in self._results else list(itertools.takewhile(
+            self._results.__contains__, (f"{name}~{index}" for index in itertools.count())))
+        if not names:
             raise NoNode(f"the test's task has no upstream task {name}; pass "
                          f"results={{{name!r}: VALUE}}", {"code": "no_node"})
-        return {"fanned_out": True, "items": items, **_field("result", None)}
+        if names != [name] and not parameters["items"]:
+            raise NoResult(f"task {name} is fanned out; call `results_of`")
+        return {"total": len(names), "outcomes": [
+            {"code": "ok", **_field("result", self._results[each])} for each in names]}
 
 
 def task(parameters: object = None, *, key: Key = "test", tenant: Key = "", attempt: int = 1,
