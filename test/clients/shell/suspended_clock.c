@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/time.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -14,5 +15,14 @@ int clock_gettime(clockid_t clock, struct timespec* now) {
   const char* path = getenv("SUSPENDED_MINUTES");
   struct stat file;
   if (path != NULL && stat(path, &file) == 0) now->tv_sec += 60 * file.st_size;
+  return result;
+}
+
+/* Node.js reads the wall clock with this function, which does not call the one above by itself. */
+int gettimeofday(struct timeval* now, void* zone) {
+  struct timespec exact;
+  const int result = clock_gettime(CLOCK_REALTIME, &exact);
+  (void)zone;
+  *now = (struct timeval){exact.tv_sec, exact.tv_nsec / 1000};
   return result;
 }

@@ -55,7 +55,7 @@ class Tracked implements Sender {
 }
 
 /**
- * @internal The locks of one client. Each has a session of its own, because closing that is the
+ * The locks of one client. Each has a session of its own, because closing that is the
  * only certain way to withdraw a claim whose outcome is unknown. If every call had one attempt and
  * succeeded, the session then serves the next lock.
  */

@@ -36,7 +36,7 @@ interface Transaction {
   zxid: bigint;
 }
 
-/** @internal Yields only whole transactions, because the server repeats an interrupted one. */
+/** Yields only whole transactions, because the server repeats an interrupted one. */
 export async function* transactionsIn(chunks: AsyncIterable<string>): AsyncGenerator<Transaction> {
   let rest = "",
     fields = new Map<string, string>(),

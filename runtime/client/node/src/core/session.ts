@@ -227,7 +227,7 @@ function createsEphemeral(value: unknown): boolean {
   );
 }
 
-/** @internal Replaces its session when that is lost. */
+/** Replaces its session when that is lost. */
 export class RenewedSession implements Sender {
   last?: Session;
   readonly #connection: Connection;

@@ -238,7 +238,7 @@ export class Transport {
     const zxids = session && this.seen.since(session.mark);
     if (zxids) headers["Troupe-Last-Zxid"] = zxids;
     if (attempt.key) headers["Idempotency-Key"] = attempt.key;
-    if (attempt.isRetry) headers["Troupe-Retry"] = "1";
+    if (attempt.key && attempt.isRetry) headers["Troupe-Retry"] = "1";
     if (request.recipeType) headers["Troupe-Recipe-Type"] = request.recipeType;
     if (request.callingTask) headers["Troupe-Task"] = request.callingTask;
     const exchange: Exchange = new Exchange(

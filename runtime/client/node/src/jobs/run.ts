@@ -10,7 +10,7 @@ import type { RunMonitor } from "./monitor.ts";
 const MAX_LEAD_MS = 1000; // A wait asks why its run has not ended so long before its timeout.
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** @internal What the runs of one job's handle share. */
+/** What the runs of one job's handle share. */
 export interface JobContext {
   name: string;
   format: Format;
@@ -54,7 +54,7 @@ export class RunFailed extends TroupeError {
   }
 }
 
-/** @internal Returns the result of an outcome, or throws its error. */
+/** Returns the result of an outcome, or throws its error. */
 export function valueOf(outcome: Outcome, format: Format, run: string): unknown {
   if (outcome.code === "run_failed") throw new RunFailed(outcome);
   if (outcome.code !== "ok") throw new TroupeError(outcome.code, outcome.message);
@@ -253,7 +253,7 @@ export class Run<Result = unknown> {
   }
 }
 
-/** @internal Reads the pages of up to 1,000 runs, and waits for each run that is still active. */
+/** Reads the pages of up to 1,000 runs, and waits for each run that is still active. */
 export async function readResults<Result>(
   job: JobContext,
   runs: readonly Run<Result>[],

@@ -49,7 +49,7 @@ export class StartError extends TroupeError {
   holder?: Run;
 }
 
-/** @internal The start of some runs, in order. The first `#started` of them have started. */
+/** The start of some runs, in order. The first `#started` of them have started. */
 export class Start<Result> {
   readonly #job: JobContext;
   readonly #tasks: Tasks;

@@ -6,6 +6,8 @@ import type { Membership } from "./membership.ts";
 import type { Outcome } from "./output.ts";
 
 const MAX_REPORTS = 256; // The server's limit for one call.
+// A reply has room for little more than this many next tasks. The others would need a poll.
+const MAX_OUTCOMES = 64;
 const MAX_OUTPUT_BYTES = 128 << 10;
 
 export interface Reply {
@@ -51,10 +53,16 @@ export class Reports {
     this.#isSending = true;
     // The handlers that end in one turn of the event loop share a call.
     for (await new Promise(setImmediate); this.#queue.length > 0; await new Promise(setImmediate)) {
-      let bytes = 0;
+      let bytes = 0,
+        outcomes = 0;
       const excess = this.#queue.findIndex(({ report }, index) => {
         bytes += report.items ? Infinity : (report.output?.length ?? 0);
-        return index === MAX_REPORTS || (index > 0 && bytes > MAX_OUTPUT_BYTES);
+        if (report.state !== "running") outcomes++;
+        return (
+          index === MAX_REPORTS ||
+          outcomes > MAX_OUTCOMES ||
+          (index > 0 && bytes > MAX_OUTPUT_BYTES)
+        );
       });
       await this.#sendBatch(this.#queue.splice(0, excess < 0 ? Infinity : excess));
     }
