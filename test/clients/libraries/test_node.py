@@ -69,8 +69,8 @@ class NodePackage(NodeCase):
             await troupe.job("a").define({ timeout: "5" });
             // @ts-expect-error: the job takes a number
             await troupe.job<number>("a").start("7");""")
-        run(NODE_TOOLS / "tsc", "--strict", "--noEmit", "--module", "nodenext", "--target", "es2024",
-            "--lib", "es2024", *self.project.glob("*.ts"), cwd=self.project)
+        run(NODE_TOOLS / "tsc", "--strict", "--noEmit", "--module", "nodenext",
+            "--target", "es2024", "--lib", "es2024", *self.project.glob("*.ts"), cwd=self.project)
         self.check_first_example()
 
     def test_the_package_has_the_releases_version_and_no_dependency(self):
