@@ -48,6 +48,10 @@ func (j *Job) Define(ctx context.Context, options JobOptions) error {
 	}
 	job := options.definition(j.Name)
 	for _, task := range job.Tasks {
+		if exceeds(task.BackoffMs, task.MaxBackoffMs) { // The server cannot tell a minute from its default.
+			return newError(ErrBadRequest, "job %s has a Backoff of %d ms, above its MaxBackoff of %d ms; "+
+				"raise or omit MaxBackoff", j.Name, *task.BackoffMs, *task.MaxBackoffMs)
+		}
 		if exceeds(task.TimeoutMs, task.TotalTimeoutMs) && *task.TotalTimeoutMs != 0 {
 			return newError(ErrBadRequest, "job %s has a Timeout of %d ms, above its TotalTimeout of %d ms; "+
 				"raise TotalTimeout, or omit Timeout", j.Name, *task.TimeoutMs, *task.TotalTimeoutMs)

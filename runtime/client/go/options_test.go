@@ -32,7 +32,7 @@ func TestOptionsWithoutEffectAreRefused(t *testing.T) {
 		{"needs a CanaryTag", errorOf(balancer.Pick(PickOptions{CanaryPercent: 5}))},
 		{"message 1 has a TTLMs of 0", errorOf(c.Queue("refused").PutMessages(ctx,
 			api.QueuesNewMessage{}, api.QueuesNewMessage{TTLMs: api.Ptr[int64](0)}))},
-		{"max_backoff below its backoff", job.Define(ctx, JobOptions{Backoff: time.Hour, MaxBackoff: time.Minute})},
+		{"above its MaxBackoff", job.Define(ctx, JobOptions{Backoff: time.Hour, MaxBackoff: time.Minute})},
 		{"above its TotalTimeout", job.Define(ctx, JobOptions{Timeout: time.Hour, TotalTimeout: time.Second})},
 		{"only one of Delay and At", errorOf(job.StartWith(ctx, nil, RunOptions{Delay: 1, At: time.Now()}))},
 		{"set Jobs", c.Work(stopped, WorkerOptions{}, nil)},

@@ -43,7 +43,7 @@ public final class Literal {
   private void checkRefusals() {
     var job = client.job("refused");
     var balancer = client.balancer("literal");
-    refused("max_backoff below its backoff",
+    refused("above its maxBackoff",
         () -> job.define(new JobOptions().backoff(HOUR).maxBackoff(MINUTE)));
     refused("above its totalTimeout",
         () -> job.define(new JobOptions().timeout(HOUR).totalTimeout(MINUTE)));

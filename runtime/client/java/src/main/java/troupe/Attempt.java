@@ -229,7 +229,7 @@ final class Attempt implements Runnable {
   /** Reads the task's details, and returns the job's worker_grace. */
   private Duration readDetails() {
     try {
-      var details = given != null ? TaskResults.asDescribed(given) : task.readDetails();
+      var details = given != null ? given : task.readDetails();
       task.details = details;
       resultUse = details.resultUse();
       return Duration.ofMillis(details.workerGraceMs());

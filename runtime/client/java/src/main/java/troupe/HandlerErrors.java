@@ -27,7 +27,7 @@ final class HandlerErrors {
   }
 
   /** Returns the nearest superclass that the task's error rules name, or else the class itself. */
-  private static String errorClass(Class<?> type, Tasks.DescribeTaskResult details) {
+  private static String errorClass(Class<?> type, Tasks.TaskDetails details) {
     return Stream.<Class<?>>iterate(type, Objects::nonNull, Class::getSuperclass)
         .map(Class::getSimpleName)
         .filter(name -> details != null && details.errorClasses().contains(name))

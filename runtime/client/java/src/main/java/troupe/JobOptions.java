@@ -125,13 +125,26 @@ public final class JobOptions {
     if (uniqueKeys) job.uniqueKeys(true);
     if (onFailure != null) job.onFailure(onFailure);
     customizer.accept(job, task);
-    Long attemptMs = task.timeoutMs();
-    Long totalMs = task.totalTimeoutMs();
-    if (attemptMs != null && totalMs != null && totalMs != 0 && attemptMs > totalMs) {
-      throw new TroupeException("bad_request", "job " + name + " has a timeout of " + attemptMs
-          + " ms, above its totalTimeout of " + totalMs
+    requireUncappedDurations(name, task);
+    return job;
+  }
+
+  /** The server cannot tell a maxBackoff of a minute from its default. */
+  private static void requireUncappedDurations(String name, Tasks.Task task) {
+    if (exceeds(task.backoffMs(), task.maxBackoffMs())) {
+      throw new TroupeException("bad_request", "job " + name + " has a backoff of "
+          + task.backoffMs() + " ms, above its maxBackoff of " + task.maxBackoffMs()
+          + " ms; raise or omit maxBackoff");
+    }
+    if (exceeds(task.timeoutMs(), task.totalTimeoutMs()) && task.totalTimeoutMs() != 0) {
+      throw new TroupeException("bad_request", "job " + name + " has a timeout of "
+          + task.timeoutMs() + " ms, above its totalTimeout of " + task.totalTimeoutMs()
           + " ms; raise totalTimeout, or omit timeout");
     }
-    return job;
+  }
+
+  /** Returns false if either value is omitted. */
+  private static boolean exceeds(Long value, Long limit) {
+    return value != null && limit != null && value > limit;
   }
 }

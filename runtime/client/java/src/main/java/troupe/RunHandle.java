@@ -29,11 +29,7 @@ public final class RunHandle {
    * @param waiting why an active run executes no task, or an empty string
    * @param progress the last argument of {@link Task#progress} in an executing task
    */
-  public record Status(RunFactsState state, String waiting, byte[] progress) {
-    static Status of(DescribeRunResult run) {
-      return new Status(run.summary().state(), run.waiting(), run.progress());
-    }
-  }
+  public record Status(RunFactsState state, String waiting, byte[] progress) {}
 
   RunHandle(JobHandle job, String key) {
     this.job = job;
@@ -70,7 +66,8 @@ public final class RunHandle {
 
   /** Reads the run's current state, and does not wait for its end. */
   public Status status() {
-    return Status.of(describe());
+    var run = describe();
+    return new Status(run.summary().state(), run.waiting(), run.progress());
   }
 
   @Override

@@ -34,7 +34,7 @@ final class RunReader {
     while (true) {
       EndedRun ended = deadline.hasPassed() ? null : job.monitor.await(run, deadline);
       if (ended == null) return lastCheck();
-      if (ended.summary() == null) ended = readRun(); // Only describeRun says why.
+      if (ended.summary() == null) ended = new EndedRun(read(run::describe)); // That says why.
       if (ended.summary().state() != RunFactsState.ACTIVE) return ended;
       new Signal().await(Deadline.min(Outage.PAUSE, deadline.remaining())); // It has just started.
     }
@@ -52,16 +52,12 @@ final class RunReader {
       if (!done.await(LAST_CHECK)) throw unanswered(job.monitor.outage);
       var found = RunMonitor.outcome(check);
       if (found.summary().state() != RunFactsState.ACTIVE) return new EndedRun(found);
-      throw timedOut(RunHandle.Status.of(found).waiting());
+      throw timedOut(found.waiting());
     } catch (TroupeException error) {
       throw error.isOutage() ? unanswered(error) : error;
     } finally {
       check.cancel(true);
     }
-  }
-
-  private EndedRun readRun() {
-    return new EndedRun(read(run::describe));
   }
 
   /** Waits for the run's end, or after a repair for its new end. */
@@ -102,7 +98,7 @@ final class RunReader {
     try {
       return read(() -> job.tasks.readResults(query));
     } catch (TroupeException.NoNode missing) {
-      readRun(); // It explains a missing run.
+      read(run::describe); // It explains a missing run.
       throw missing;
     }
   }

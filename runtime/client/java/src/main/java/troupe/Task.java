@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
+import troupe.api.Codec;
 import troupe.api.Tasks;
 
 /** One attempt of a task, as its handler sees it. Any thread may use it. */
@@ -15,7 +16,7 @@ public final class Task {
   private static final int MAX_PROGRESS_BYTES = 4 << 10; // The scheduler keeps less.
 
   final AtomicReference<byte[]> unsentProgress = new AtomicReference<>();
-  volatile Tasks.DescribeTaskResult details; // Null if the worker could not read them.
+  volatile Tasks.TaskDetails details; // Null if the worker could not read them.
   volatile boolean isCancelled;
   volatile boolean hasSeenCancellation;
   volatile List<byte[]> items = List.of();
@@ -120,19 +121,21 @@ public final class Task {
     return true;
   }
 
-  private Tasks.DescribeTaskResult details() {
+  private Tasks.TaskDetails details() {
     return details != null ? details : readDetails();
   }
 
   /** Reads this task's current details. */
-  Tasks.DescribeTaskResult readDetails() {
+  Tasks.TaskDetails readDetails() {
     var params = new Tasks.DescribeTaskParams().job(assignment.job()).run(assignment.run())
         .task(assignment.task());
+    Tasks.DescribeTaskResult found;
     try {
-      return worker.call(tasks -> tasks.describeTask(params));
+      found = worker.call(tasks -> tasks.describeTask(params));
     } catch (TroupeException.IncompleteResult incomplete) {
       // Only a server that has this error knows the field.
-      return worker.call(tasks -> tasks.describeTask(params.withoutResult(true)));
+      found = worker.call(tasks -> tasks.describeTask(params.withoutResult(true)));
     }
+    return Codec.decode(Codec.encode(found), Tasks.TaskDetails.class); // It has the same fields.
   }
 }

@@ -4,22 +4,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import troupe.api.Tasks;
-import troupe.api.Tasks.DescribeTaskResult;
 import troupe.api.Tasks.Outcome;
 
 /** Reads the outcomes of tasks, for the handles of runs and for a worker's tasks. */
 final class TaskResults {
   private TaskResults() {}
-
-  /** The two types have the same components. */
-  static DescribeTaskResult asDescribed(Tasks.TaskDetails task) {
-    return new DescribeTaskResult(task.attempt(), task.command(), task.cronEnvironment(),
-        task.dependsOn(), task.error(), task.errorClasses(), task.fannedOut(), task.item(),
-        task.items(), task.key(), task.masking(), task.parameters(), task.payload(),
-        task.progress(), task.reason(), task.result(), task.resultMasked(), task.resultUse(),
-        task.started(), task.state(), task.stdoutMasking(), task.tenant(), task.waitForChildren(),
-        task.workerGraceMs(), task.workerKind());
-  }
 
   /** Returns the outcomes of all pages, up to and with the first that has no result. */
   static List<Outcome> read(Tasks.ReadResultsParams query,

@@ -91,10 +91,11 @@ public class TroupeException extends RuntimeException {
       // A recipe may have a code of this name, which says nothing about the client.
       case "closed" -> problem.containsKey("status")
           ? new TroupeException(code, detail) : new Closed(detail);
-      default -> new TroupeException(code, detail);
+      default -> "job_full".equals(problem.get("recipe_code"))
+          ? new JobFull(code, detail) : new TroupeException(code, detail);
     };
     error.problem = problem;
-    return "job_full".equals(problem.get("recipe_code")) ? new JobFull(error) : error;
+    return error;
   }
 
   /** Whether a recipe call has taken effect, and only its result is missing. */
@@ -191,10 +192,7 @@ public class TroupeException extends RuntimeException {
 
   /** The job has as many runs as its max_active and backlog allow. The code is quota_exceeded. */
   public static final class JobFull extends TroupeException {
-    JobFull(TroupeException refusal) {
-      super(refusal.code, String.valueOf(refusal.problem.get("detail")));
-      super.problem = refusal.problem;
-    }
+    JobFull(String code, String detail) { super(code, detail); }
   }
 
   /** The key of a job's start belongs to a run that has other parameters, or was cancelled. */
