@@ -137,6 +137,8 @@ void poll_table::on_read(std::uint64_t number, const call_outcome& outcome) {
         outcome.value->inbox.has_cancelled && notified_.insert(plan.polling_worker).second;
     if (!poll.is_expired && !is_news) return;
   }
+  // A worker that does not exist has no changes that would end its log.
+  if (outcome.value == nullptr) logs_.erase(plan.polling_worker);
   remove(number);
   if (outcome.value == nullptr) return term_.actor.refuse(number, outcome.error, outcome.why);
   term_.actor.answer(number, outcome.value->bytes);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <set>
 #include <span>
 #include <utility>
 
@@ -89,26 +88,6 @@ std::string advice_after_denial(const caller_grants& held, std::int32_t wanted,
     }
   }
   return "ask an administrator for a grant";
-}
-
-/// Returns how the names begin that the caller may use beside `path` or one of its ancestors, as
-/// "billing-" for a team's grant on `/troupe/queues/billing-*`.
-std::set<std::string> granted_name_prefixes(const caller_grants& held, std::int32_t wanted,
-                                            std::string_view path) {
-  constexpr std::size_t max_prefixes = 3;
-  std::set<std::string> prefixes;
-  for (const auto* const role : held.roles) {
-    for (const auto& grant : role->grants) {
-      if (!grant.path.ends_with('*') || !grant.gives(wanted)) continue;
-      const auto stem = grant.stem();
-      const auto name = stem.rfind('/') + 1;
-      // A name below the root would match every path.
-      if (name <= 1 || name == stem.size() || !path.starts_with(stem.substr(0, name))) continue;
-      prefixes.insert(formatted("\"{}\"", shown_text(stem.substr(name))));
-      if (prefixes.size() == max_prefixes) return prefixes;
-    }
-  }
-  return prefixes;
 }
 
 }  // namespace

@@ -50,7 +50,8 @@ struct problem {
   error_code error = error_code::ok;
   std::uint64_t limit = 0;
   std::uint64_t size = 0;
-  std::string text;  ///< for people; may be empty
+  std::string text;              ///< for people; may be empty
+  std::string recipe_code = {};  ///< As in `refusal_facts`.
 };
 
 /// One operation of a batch; a problem if it cannot even be tried.

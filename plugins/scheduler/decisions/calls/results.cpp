@@ -58,7 +58,9 @@ run_facts summary_for_results(book& with, const std::string& job, const std::str
 class result_reader {
 public:
   result_reader(book& with, const result_query& query, run_facts summary)
-      : with_(with), query_(query), summary_(std::move(summary)) {}
+      : with_(with), query_(query), summary_(std::move(summary)),
+        // The history's record was decoded with its tasks.
+        searched_tasks_(summary_.archived ? summary_.tasks : 0) {}
 
   /// Returns the outcome of the query's task. For a fan-out whose items the query wants, it returns
   /// nothing, and `read_item` has the outcomes.
