@@ -39,14 +39,6 @@ def blocking(method: Callable[Concatenate[Any, Parameters], Work[Result]],
     return call
 
 
-def documented_as(source: object) -> Callable[[Result], Result]:
-    """Gives a blocking method that adapts its arguments the docstring of its form in `_core`."""
-    def decorate(method: Result) -> Result:
-        method.__doc__ = source.__doc__
-        return method
-    return decorate
-
-
 class _Connection:
     def __init__(self, member: Member, address: Address, timeout: float,
                  tls: "_lazy.ssl.SSLContext | None") -> None:

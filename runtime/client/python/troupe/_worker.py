@@ -18,7 +18,17 @@ from ._threads import blocking, run
 
 @hinted("Task")
 class Task:
-    __doc__ = worker.Task.__doc__
+    """One attempt of a task. A task can run more than once, so its effects must be idempotent.
+
+    It has the names `job`, `run` and `name`, the number `attempt`, the fencing token `fence`, and
+    the inputs `payload` and `item`. The function may fill the list `items` for `for_each` tasks,
+    and write text or bytes to `log`. The event `cancelled` is set, and true, after a cancellation,
+    a timeout or a reassignment, and when the worker has had no session for the job's
+    `worker_grace`.
+
+    `env` and `secrets` map names to values. `fire_time` (RFC 3339) and `date` (YYYY-MM-DD) are in
+    the job's zone. `key` and `tenant` are those that the run was started with, or empty.
+    """
 
     def __init__(self, core: worker.Task) -> None:
         self.job = core.job
