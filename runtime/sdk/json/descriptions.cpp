@@ -111,6 +111,20 @@ public:
                                        "response. Once this attempt is answered, the earlier one "
                                        "has no effect.",
                                        false));
+    headers.push_back(header_parameter(
+        "Troupe-Recipe-Type", "Lets the server choose among the components of this type.", false));
+    const auto is_set_by_task = [](const property& field) {
+      return field.set_by_task_unless.has_value();
+    };
+    if (std::ranges::any_of(shape.params.properties, is_set_by_task)) {
+      headers.push_back(header_parameter(
+          "Troupe-Task", "The scheduler's task that makes the call, as JOB.RUN.TASK.", false));
+    }
+    if (shape.has_wait) {
+      headers.push_back(header_parameter(
+          "Troupe-Waited-Ms", "The wait of earlier calls, whose place in line this call takes.",
+          false));
+    }
 
     document operation;
     operation["operationId"] = component_ + "_" + method.name;

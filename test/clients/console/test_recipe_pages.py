@@ -263,11 +263,10 @@ class RecipePages(BrowserCase):
 
     def kill_letter(self, data):
         self.call("queues", "put", queue=ODD, data=data, priority=0)
-        dead = False
+        dead, failure = False, {"queue": ODD, "reason": HOSTILE, "delay_ms": 0}
         while not dead:
             receipt = self.call("queues", "take", queue=ODD)["messages"][0]["receipt"]
-            dead = self.call("queues", "nack", queue=ODD, receipt=receipt, reason=HOSTILE,
-                             delay_ms=0)["dead"]
+            dead = self.call("queues", "nack", receipt=receipt, **failure)["dead"]
 
     def test_queues(self):
         browser = self.start("queues", "No queues yet", "troupe queue put")

@@ -254,12 +254,16 @@ class Recipes(ApiCase):
                           "/v1/sessions/{id}", "/v1/sessions/ended", "/v1/members",
                           "/v1/members/reports", "/v1/quarantines", "/v1/quarantines/resume",
                           "/v1/members/transfer-leader", "/v1/identity", "/v1/top", "/v1/quotas",
-                          "/v1/members/top", "/v1/du/{path}",
+                          "/v1/members/top", "/v1/du/{path}", "/v1/recipes/{component}",
                           "/v1/auth", "/v1/auth/explain", "/v1/users", "/v1/users/{user}",
                           "/v1/users/{user}/remove-identities", "/v1/users/{user}/roles/{role}",
                           "/v1/users/{user}/tokens", "/v1/tokens/{token}", "/v1/roles",
                           "/v1/roles/{role}", "/v1/roles/{role}/grant", "/v1/roles/{role}/revoke"})
         self.assertLess(calls, set(document["paths"]))
+        for call, header in (("tasks/start_run", "Troupe-Task"), ("tasks/poll", "Troupe-Waited-Ms"),
+                             ("locks/acquire", "Troupe-Recipe-Type")):
+            parameters = document["paths"][f"/v1/recipes/{call}"]["post"]["parameters"]
+            self.assertIn(header, [each["name"] for each in parameters])
         for kind, name in re.findall(r'"#/components/(\w+)/([^"]+)"', json.dumps(document)):
             self.assertIn(name, document["components"][kind])
         self.assertEqual(set(document["components"]["schemas"]["Stat"]["properties"]),

@@ -103,7 +103,7 @@ class Run:
             if act.method == "transfer" and not caller.is_page:
                 self.results["own_session"] = caller.session["id"]
             act = Route("POST", act.method, f"/v1/recipes/{act.component}/{act.method}", act.params)
-        reply = caller.send(act.method, self.fill(act.target), self.fill(act.body))
+        reply = caller.send(act.method, self.fill(act.target), self.fill(act.body), act.headers)
         if reply.status < 300:
             self.results["zxid"] = hex(int(reply.headers["Troupe-Zxid"] or 0))
             with contextlib.suppress(ValueError):
@@ -265,7 +265,7 @@ class WithoutAccessControl(Site):
             return self.operator.send("GET", target).ok()
         routes = {f"{method.upper()} {path}"
                   for path, methods in get("/v1/openapi.json").json["paths"].items()
-                  for method in methods if not path.startswith("/v1/recipes/")}
+                  for method in methods if not re.match("/v1/recipes/[^/]+/", path)}
         commands = re.findall(r'href="[^"]*?(\w+)"', get("/commands").text)
         pages = ["/", "/ui/", "/commands/snapshot", *get("/").json,
                  *(f"/commands/{name}" for name in commands)]

@@ -233,6 +233,12 @@ constexpr const char* openapi_paths = R"({
       "operationId": "list_recipes",
       "summary": "Lists the running recipes and their methods.",
       "responses": {"200": "Object"}}},
+  "/v1/recipes/{component}": {
+    "get": {
+      "operationId": "choose_component",
+      "summary": "Returns the component that Troupe-Recipe-Type chooses. It needs that header.",
+      "parameters": ["component", "object-path", "Troupe-Recipe-Type"],
+      "responses": {"200": "Component"}}},
   "/v1/openapi.json": {
     "get": {
       "operationId": "openapi",
@@ -254,6 +260,8 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"user", "path", "string", "A user's name."},
     {"role", "path", "string", "A role's name."},
     {"token", "path", "string", "A token's id."},
+    {"component", "path", "string", "The component to prefer among those of the type."},
+    {"object-path", "query", "string", "Chooses the component with a mount above it.", "path"},
     {"explained-user", "query", "string", "A user's name.", "user"},
     {"explained-path", "query", "string", "A znode's path.", "path"},
     {"permission", "query", "string", "The permission to check: read, write or admin."},
@@ -279,6 +287,7 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"If-None-Match", "header", "string",
      "With *, a PUT only creates. A GET of data gets status 304 if the znode's ETag is listed."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
+    {"Troupe-Recipe-Type", "header", "string", "A component's type, such as recipe.queue."},
     {"Troupe-Session", "header", "string", "The token of a session."},
     {"Troupe-Last-Zxid", "header", "string",
      "The highest Troupe-Zxid that the session has seen. If a restore has lost it, the session "
@@ -386,6 +395,7 @@ constexpr const char* openapi_objects = R"({
   "DecidingAcl": {"path": "string", "allowed": "boolean", "entry": "string"},
   "Explanation": {"allowed": "boolean", "mode": "string", "reason": "string",
                   "grant": "DecidingGrant", "acl": "DecidingAcl"},
+  "Component": {"component": "string", "type": "string", "mount": "string"},
   "Identity": {"scheme": "string", "id": "string"},
   "Caller": {"identities": "Identity[]", "admin": "boolean", "has_admins": "boolean",
              "grants": "Grant[]"},

@@ -90,6 +90,7 @@ class Route:
     target: str
     body: dict | bytes | None = None
     or_says: str = ""  # An error that only a permitted caller gets.
+    headers: tuple[tuple[str, str], ...] = ()
 
     def __str__(self):
         return f"{self.method} {self.target} {self.body or ''}"
@@ -145,9 +146,9 @@ def calls_on(component, /, **subject):
     return lambda method, /, **params: Call(component, method, subject | params)
 
 
-def route(request, target="", body=None, or_says=""):
+def route(request, target="", body=None, or_says="", headers=()):
     method, template = request.split()
-    return Route(method, template, target or template, body, or_says)
+    return Route(method, template, target or template, body, or_says, headers)
 
 
 def opcode(name, *requests):

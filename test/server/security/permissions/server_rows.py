@@ -179,6 +179,8 @@ def operation_routes():
         (ANYONE,     route("GET /v1/identity")),
         (ANYONE,     route("GET /v1/openapi.json")),
         (ANYONE,     route("GET /v1/recipes")),
+        (ANYONE,     route("GET /v1/recipes/{component}", "/v1/recipes/queues",
+                           headers=(("Troupe-Recipe-Type", "recipe.queue"),))),
         (USER,       route("GET /v1/members")),
         (ANYONE,     route("GET /v1/quotas")),
         (ANYONE,     OPEN_SESSION),

@@ -125,14 +125,15 @@ class Caller:
             link.ok(wire.auth("digest", login.encode()))
         return link
 
-    def send(self, method, target, body=None):
+    def send(self, method, target, body=None, headers=()):
         """With access control, only a user may continue a session, so others name one if they must.
         """
         if not self.token:
-            reply = self._exchange(method, target, body, {})
+            reply = self._exchange(method, target, body, dict(headers))
             if self.is_page or not (reply.status == 400 and "session" in reply.text.lower()):
                 return reply
-        reply = self._exchange(method, target, body, {"Troupe-Session": self.session["token"]})
+        reply = self._exchange(method, target, body,
+                               dict(headers) | {"Troupe-Session": self.session["token"]})
         if (method, target) == ("DELETE", "/v1/sessions"):
             del self.session
         return reply

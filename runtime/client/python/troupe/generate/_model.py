@@ -9,9 +9,10 @@ from .._values import Json
 from ._text import Scope, pascal, plain
 
 RECIPE_PATH = re.compile(r"/v1/recipes/([^/]+)/(.+)", re.DOTALL)
-# The libraries implement these operations by hand: they are not JSON, or manage the own session.
+# The libraries implement these operations by hand: they are not JSON, need a header, or manage the
+# own session.
 HAND_WRITTEN = {"read_znode", "write_znode", "delete_znode", "watch", "open_session",
-                "close_session", "keepalive", "openapi"}
+                "close_session", "keepalive", "openapi", "choose_component"}
 # The generated code of some language uses each of these types.
 RESERVED_TYPES = {"Any", "Boolean", "Caller", "Double", "Empty", "False", "Json", "JsonNode",
                   "List", "Literal", "Long", "None", "Route", "Sequence", "String", "True"}
