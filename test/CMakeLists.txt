@@ -195,10 +195,11 @@ target_compile_definitions(
 if(NOT TROUPE_TEST_OBJECTS)
   add_dependencies(entity_tests plugin_group)
 endif()
-troupe_small_test_program(stateful_tests patterns recipes/patterns/stateful_test.cpp)
-target_link_libraries(stateful_tests PRIVATE Troupe::entities)
+troupe_small_test_program(stateful_tests patterns recipes/patterns/stateful_test.cpp
+                          recipes/patterns/stateful_messages_test.cpp)
+target_link_libraries(stateful_tests PRIVATE Troupe::entities plugin_queue_structs)
 if(NOT TROUPE_TEST_OBJECTS)
-  add_dependencies(stateful_tests plugin_group)
+  add_dependencies(stateful_tests plugin_group plugin_queue)
 endif()
 # The tests of the client library's locks and of the shipped configurations load the real plugins.
 if(NOT TROUPE_TEST_OBJECTS)

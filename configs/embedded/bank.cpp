@@ -22,6 +22,7 @@ namespace groups = troupe::groups;
 
 constexpr std::int64_t opening_balance = 1000;
 constexpr std::int64_t max_interest = 10;
+constexpr std::int64_t checksum_modulus = 1'000'000'007;
 constexpr std::chrono::seconds interest_period{5};
 
 struct ledger {
@@ -29,15 +30,13 @@ struct ledger {
   std::int64_t balance = 0;
   std::int64_t interest = 0;       // The part of the balance that is interest.
   std::int64_t last_transfer = 0;  // The number of this account's last transfer.
-  // Totals since the account was opened, by the name of the other account.
-  std::map<std::string, std::int64_t> paid;
-  std::map<std::string, std::int64_t> confirmed;  // The part of `paid` that the payee has saved.
-  std::map<std::string, std::int64_t> received;
+  // By payer, a checksum of the numbers of the received transfers. An audit can recompute it.
+  std::map<std::string, std::int64_t> checksums;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(ledger, is_open, balance, interest, last_transfer,
-                                                paid, confirmed, received)
+                                                checksums)
 
-// The bank of release 0.7.0 stored lines such as "balance 930" and "to:bob 70".
+// The bank of release 0.7.0 stored lines such as "balance 930".
 ledger decode_lines(const std::string& text) {
   ledger state;
   state.is_open = true;
@@ -47,8 +46,6 @@ ledger decode_lines(const std::string& text) {
     if (name == "balance") state.balance = value;
     if (name == "interest") state.interest = value;
     if (name == "number") state.last_transfer = value;
-    if (name.starts_with("to:")) state.paid[name.substr(3)] = value;
-    if (name.starts_with("from:")) state.received[name.substr(5)] = value;
   }
   return state;
 }
@@ -69,16 +66,11 @@ struct transfer {
   std::int64_t amount = 0;
 };
 
-// From the payer's account to the payee's. A total, unlike an amount, may arrive twice.
-struct payment {
+// From the payer's account to the payee's.
+struct credit {
   std::string payer;
-  std::int64_t total = 0;
-};
-
-// From the payee's account to the payer's.
-struct receipt {
-  std::string payee;
-  std::int64_t total = 0;
+  std::int64_t number = 0;
+  std::int64_t amount = 0;
 };
 
 // CAF uses these functions to send the messages to other hosts.
@@ -87,12 +79,8 @@ auto inspect(Inspector& fields, transfer& message) {
   return fields(caf::meta::type_name("transfer"), message.number, message.payee, message.amount);
 }
 template <class Inspector>
-auto inspect(Inspector& fields, payment& message) {
-  return fields(caf::meta::type_name("payment"), message.payer, message.total);
-}
-template <class Inspector>
-auto inspect(Inspector& fields, receipt& message) {
-  return fields(caf::meta::type_name("receipt"), message.payee, message.total);
+auto inspect(Inspector& fields, credit& message) {
+  return fields(caf::meta::type_name("credit"), message.payer, message.number, message.amount);
 }
 
 // ---------------------------------------------------------------- the rules
@@ -121,35 +109,23 @@ caf::expected<std::int64_t> pay(account_context& account, const transfer& order)
 
   state.last_transfer = order.number;
   state.balance -= order.amount;
-  state.paid[order.payee] += order.amount;
-  account.send(order.payee, payment{account.key, state.paid[order.payee]});
+  account.send(order.payee, credit{account.key, order.number, order.amount});
   return state.balance;
 }
 
-void take_payment(account_context& account, const payment& incoming) {
+// It never refuses, because the payer has already been debited.
+void take_credit(account_context& account, const credit& incoming) {
   open_if_new(account);
-  auto& received = account.state.received[incoming.payer];
-  if (incoming.total > received) {
-    account.state.balance += incoming.total - received;
-    received = incoming.total;
-  }
-  account.send(incoming.payer, receipt{account.key, received});
+  account.state.balance += incoming.amount;
+  auto& checksum = account.state.checksums[incoming.payer];
+  checksum = (checksum * 31 + incoming.number % checksum_modulus) % checksum_modulus;
 }
 
-void take_receipt(account_context& account, const receipt& incoming) {
-  auto& confirmed = account.state.confirmed[incoming.payee];
-  confirmed = std::max(confirmed, incoming.total);
-}
-
-void add_interest_and_repeat_payments(account_context& account, groups::wake /*alarm*/) {
+void add_interest(account_context& account, groups::wake /*alarm*/) {
   auto& state = account.state;
   const auto interest = std::min(state.balance / 100, max_interest);
   state.interest += interest;
   state.balance += interest;
-  // A failure can lose a payment or its receipt.
-  for (const auto& [payee, total] : state.paid) {
-    if (state.confirmed[payee] < total) account.send(payee, payment{account.key, total});
-  }
   account.wake_after(interest_period);
 }
 
@@ -158,8 +134,7 @@ void add_interest_and_repeat_payments(account_context& account, groups::wake /*a
 struct options : caf::actor_system_config {
   options() {
     add_message_type<transfer>("transfer");
-    add_message_type<payment>("payment");
-    add_message_type<receipt>("receipt");
+    add_message_type<credit>("credit");
     opt_group{custom_options_, "global"}
         .add(id, "id", "the id of this process's server")
         .add(host, "host", "the name at which the other hosts reach this one")
@@ -191,9 +166,8 @@ void teller(caf::event_based_actor* self, const caf::actor& accounts, const std:
 void caf_main(caf::actor_system& system, const options& given) {
   const troupe::embed::deployment server{
       system, troupe::embed::yaml::file("bank.yaml"), {.overrides = {"node.id=" + given.id}}};
-  const auto rules =
-      groups::stateful<ledger>(system, {encode, decode}, get_balance, pay, take_payment,
-                               take_receipt, add_interest_and_repeat_payments);
+  const auto rules = groups::stateful<ledger>(system, {encode, decode}, get_balance, pay,
+                                              take_credit, add_interest);
   const groups::entities_options group{.group = "accounts",
                                        .network = groups::tcp(system, given.host, 4242, given.tcp)};
   const auto accounts = groups::spawn_entities(system, server, group, rules);

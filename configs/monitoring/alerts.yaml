@@ -616,7 +616,7 @@ groups:
       - alert: TroupeWorkStalled
         expr: >-
           max by (job, component, finding) (troupe_health_finding{
-          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog|group_members_unreachable|group_keys_stuck|group_alarms_overdue|group_alarms_failing"}) == 1
+          finding=~"scheduler_tasks_stalled|scheduler_slots_deadlocked|scheduler_runs_replaced|topic_groups_stalled|trigger_backlog|group_members_unreachable|group_keys_stuck|group_alarms_overdue|group_alarms_failing|group_messages_stuck"}) == 1
         for: 1m
         labels: { severity: warning }
         annotations:

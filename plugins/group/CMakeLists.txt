@@ -13,7 +13,7 @@ troupe_add_plugin(
   DEFAULT_COMPONENT "groups: { type: recipe.group, mount: /troupe/groups }"
   SOURCES component.cpp methods.cpp group_reader.cpp group_store.cpp view_history.cpp
           member_codec.cpp member_reports.cpp state_methods.cpp state_store.cpp core/assignment.cpp
-          alarm_findings.cpp
+          alarm_findings.cpp mailbox_store.cpp
   SCHEMAS "${TROUPE_SCHEMA_DIR}/recipe.capnp" "${schema}"
   STRUCTS_NAMESPACE troupe::groups
   CONSOLE_PAGE console/page.ts

@@ -45,6 +45,25 @@ std::optional<sdk::object_trouble> failing_alarms(sdk::txn& txn, const std::stri
                                     key, name)};
 }
 
+std::optional<sdk::object_trouble> stuck_messages(sdk::txn& txn, const std::string& name) {
+  if (count_mailboxes(txn, name) == 0) return std::nullopt;
+  const state_store mailboxes{txn, name, group_reader{txn, name}.stored_layout().partitions,
+                              entity_mailboxes};
+  if (const auto failing = mailboxes.failing_alarm()) {
+    const auto key = printable_prefix(failing->key);
+    return sdk::object_trouble{
+        .note = key,
+        .sentence = troupe::formatted("A message to the key {} of the group {} repeats, and holds "
+                                      "back that key's later messages.",
+                                      key, name)};
+  }
+  if (!mailboxes.has_alarm_before(txn.elapsed().ms - max_alarm_delay_ms)) return std::nullopt;
+  return sdk::object_trouble{
+      .sentence = troupe::formatted("A message to the group {} has waited a minute for a host of "
+                                    "release 0.9.0 or later.",
+                                    name)};
+}
+
 }  // namespace
 
 void report_alarms(sdk::recipe& recipe, const shared_settings& options) {
@@ -59,6 +78,11 @@ void report_alarms(sdk::recipe& recipe, const shared_settings& options) {
                        "run `troupe group states` for all such keys, and read the hosts' logs. "
                        "Correct the entity's handler of `groups::wake`, or delete the key's state"},
                       failing_alarms);
+  sdk::report_objects(recipe,
+                      {"group_messages_stuck", "groups with messages that are not handled",
+                       "start or upgrade the hosts, and read their logs. Correct the handler, or "
+                       "run `troupe group drop-message GROUP KEY`"},
+                      stuck_messages);
 }
 
 }  // namespace groups

@@ -165,7 +165,7 @@ std::optional<troupe::reclaimable> inspect_group(sdk::txn& txn, const settings& 
                                                  const sdk::znode& root, sdk::idle_clock& idle) {
   if (!sdk::may_expire(txn, root, idle)) return std::nullopt;
   const auto stat = txn.find(root).value().stat;
-  if (stat.num_children > 0 || stat.version != 0 || count_states(txn, root.name()) > 0)
+  if (stat.num_children > 0 || stat.version != 0 || has_entity_data(txn, root.name()))
     return std::nullopt;
   const group_store group{txn, options, root.name()};
   if (!group.exists() || !group.partitions().empty() || group.settle_ms() != 0 ||
@@ -199,7 +199,7 @@ void bound_groups(sdk::recipe& recipe, const shared_settings& options) {
 
 void watch_entities(sdk::recipe& recipe, const shared_settings& options) {
   recipe.guard_children([](sdk::txn& txn, const std::string& name) -> std::optional<std::string> {
-    if (count_states(txn, name) == 0) return std::nullopt;
+    if (!has_entity_data(txn, name)) return std::nullopt;
     return "this znode holds the ACL of a group with states; use `troupe group delete`";
   });
   sdk::warn_of_objects(

@@ -82,6 +82,32 @@ struct Alarm {
   # Identifies the alarm: the version of the save that has set it.
 }
 
+struct OutgoingMessage {
+  group @0 :Text;
+  # The receiver's group. Empty for the sender's.
+  key @1 :Data;
+  content @2 :Data;
+}
+
+struct RecipeWrite {
+  recipe @0 :Text;
+  # The mount of the queues, the topics or the scheduler.
+  target @1 :Text;
+  # The queue, the topic or the job.
+  key @2 :Text;
+  # The key of a job's run. If it is empty, the run gets a new key.
+  data @3 :Data;
+}
+
+struct Delivery {
+  key @0 :Data;
+  id @1 :UInt64;
+  # Grows with each message to this key.
+  sender @2 :Text;
+  # The sender's group and the start of its key, for logs.
+  content @3 :Data;
+}
+
 struct StateSummary {
   key @0 :Data;
   version @1 :UInt64;
@@ -224,6 +250,33 @@ interface Groups {
   deleteState @17 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
                    key :Data $Recipe.jsonRequired) -> () $Recipe.sessionless;
   # Deletes a key's state and alarm. A running entity of that key stops at its next save.
+  # The messages to and from the key stay.
+
+  saveAndSend @18 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
+                   key :Data $Recipe.jsonRequired, token :UInt64 $Recipe.jsonRequired,
+                   version :UInt64, setsState :Bool, state :Data, wakeAfterMs :Int64 = -1,
+                   endsAlarm :Bool, handled :UInt64, messages :List(OutgoingMessage),
+                   writes :List(RecipeWrite))
+               -> (version :UInt64, alarm :UInt64, deliveries :List(Delivery)) $Recipe.sessionless;
+  # Does what `save_state` does. The same transaction removes the key's message `handled`, stores
+  # `messages` for keys of durable groups, and hands `writes` to other recipes, all with the
+  # caller's rights. Fails with `bad_version` unless `handled` is zero or the key's first message.
+  # After a removal, `deliveries` has the key's next message, as if from `take_messages`.
+  # A call has at most 100 messages and writes, with 256 KiB in all. It needs feature level 9.
+
+  takeMessages @19 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
+                    grants :List(Grant), limit :UInt32 = 100)
+                -> (deliveries :List(Delivery), nextMs :Int64 = -1) $Recipe.sessionless;
+  # Returns the first message of up to `limit` keys, as `take_alarms` returns alarms. Each is due
+  # again after a backoff, until it is removed. If none is due, the call waits for a new message,
+  # but not for a repetition, so wait no longer than the last `next_ms`.
+
+  dropMessage @20 (call :Recipe.CallOptions, group :Text $Recipe.jsonRequired,
+                   key :Data $Recipe.jsonRequired, id :UInt64, token :UInt64)
+               -> (id :UInt64, sender :Text) $Recipe.sessionless;
+  # Removes a key's first message, so that its next one is delivered. Fails with `no_node` if there
+  # is none, or if `id` is given and differs. The key's owner passes its `token`, and then needs
+  # only the permission to write.
 }
 
 struct StoredMember {
@@ -273,6 +326,13 @@ struct StoredState {
   dueMs @4 :Int64;
   # The elapsed time at which the alarm fires or repeats.
   firings @5 :UInt32;
+}
+
+struct StoredMessage {
+  # The data of a message's znode below .sdk/data/mailboxes (docs/internals/formats.md).
+
+  sender @0 :Text;
+  content @1 :Data;
 }
 
 struct StoredReport {

@@ -63,7 +63,7 @@ group_reader::znode_of(std::string_view member, std::uint64_t incarnation) const
 group_layout group_reader::stored_layout() const {
   group_layout layout;
   const auto read = [&](api::StoredGroup::Reader stored) {
-    layout = {stored.getPartitions().size(), stored.getIsDurable()};
+    layout = {stored.getPartitions().size(), stored.getIsDurable(), stored.getIsPurging()};
     return true;
   };
   if (!read_header(read)) refuse_corrupt();

@@ -11,6 +11,7 @@
 #include <troupe/sdk/foreign_znodes.hpp>
 #include <troupe/sdk/idle_objects.hpp>
 
+#include "mailbox_store.hpp"
 #include "state_store.hpp"
 #include "view_history.hpp"
 
@@ -270,8 +271,9 @@ void group_store::renew_tokens() {
 
 bool group_store::prepare_states() {
   state_store states{txn_, name_, partitions_.size()};
-  if (!is_purging_) return states.reindex_some();
-  if (!states.purge_some()) return false;
+  mailbox_store messages{txn_, name_, partitions_.size()};
+  if (!is_purging_) return states.reindex_some() && messages.reindex_some();
+  if (!states.purge_some() || !messages.purge_some()) return false;
   is_purging_ = false;
   dirty_ = true;
   save();
@@ -295,7 +297,13 @@ bool group_store::erase(bool with_states) {
         troupe::error_code::not_empty,
         troupe::formatted("the group {} stores {}; pass --with-states to delete them too", name_,
                           troupe::health::quantity(count, "state")));
-  if (!state_store{txn_, name_, partitions_.size()}.purge_some()) {
+  if (const auto count = count_mailboxes(txn_, name_); count > 0 && !with_states)
+    sdk::txn::refuse(
+        troupe::error_code::not_empty,
+        troupe::formatted("the group {} has messages for {}; pass --with-states to delete them too",
+                          name_, troupe::health::quantity(count, "key")));
+  if (!state_store{txn_, name_, partitions_.size()}.purge_some() ||
+      !mailbox_store{txn_, name_, partitions_.size()}.purge_some()) {
     dirty_ = exists_ && !std::exchange(is_purging_, true);
     save();
     return false;

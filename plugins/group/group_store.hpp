@@ -81,6 +81,7 @@ struct owned_partition {
 struct group_layout {
   std::size_t partitions = 0;
   bool is_durable = false;
+  bool is_purging = false;  ///< The group is being deleted.
 };
 
 /// A group's layout, and whether a token owns the partition of a key.

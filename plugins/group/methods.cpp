@@ -90,7 +90,7 @@ void check_durable(sdk::txn& txn, const group_store& group, Groups::JoinParams::
   if (params.getDurable() && params.getFixedPartitions() == 0)
     refuse("needs fixed_partitions to be durable");
   if (params.getWeight() == 0) return;
-  if (!params.getDurable() && count_states(txn, group.name()) > 0)
+  if (!params.getDurable() && has_entity_data(txn, group.name()))
     refuse("stores the states of entities; set `durable`, or delete the group with "
            "--with-states, which destroys all its states and alarms");
   if (params.getDurable() == group.is_durable()) return;
@@ -390,7 +390,7 @@ void list(sdk::txn& txn, const settings& options, Groups::ListParams::Reader par
 void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader params,
            Groups::DeleteResults::Builder /*results*/) {
   group_store group{txn, options, view_of(params.getGroup())};
-  if (params.getWithStates() && count_states(txn, group.name()) > 0)
+  if (params.getWithStates() && has_entity_data(txn, group.name()))
     txn.require_grant(group.root(), troupe::grant_admin);
   txn.require(group.root(), troupe::permission_delete);
   txn.require_at_parent(group.root(), troupe::permission_delete);
@@ -402,8 +402,8 @@ void erase(sdk::txn& txn, const settings& options, Groups::DeleteParams::Reader 
 }  // namespace
 
 void require_exists(sdk::txn& txn, const group_reader& group) {
-  if (!txn.find(group.header()) && !txn.find(group.root()) &&
-      count_states(txn, group.name()) == 0 && !sdk::has_expired(txn, group.root()))
+  if (!txn.find(group.header()) && !txn.find(group.root()) && !has_entity_data(txn, group.name()) &&
+      !sdk::has_expired(txn, group.root()))
     sdk::txn::refuse(
         error_code::no_node,
         troupe::formatted("there is no group {}; list the groups, or join this one", group.name()));

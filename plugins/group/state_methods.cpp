@@ -1,10 +1,15 @@
-// The methods of `Groups` for the states and alarms of entities.
+// The methods of `Groups` for the states, alarms and messages of entities.
 #include <algorithm>
+#include <optional>
+#include <span>
+#include <string>
 #include <vector>
 
 #include <troupe/base/text.hpp>
 
 #include "core/state_limits.hpp"
+#include "mailbox_store.hpp"
+#include "member_reports.hpp"
 #include "methods.hpp"
 #include "state_store.hpp"
 
@@ -12,6 +17,8 @@ namespace groups {
 namespace {
 
 using troupe::groups::key_limit;
+using troupe::groups::sent_count_limit;
+using troupe::groups::sent_limit;
 using troupe::groups::state_limit;
 
 constexpr std::size_t max_grants = 4096;
@@ -59,7 +66,8 @@ void load_state(sdk::txn& txn, api::Groups::LoadStateParams::Reader params,
   results.setAlarm(stored.alarm);
 }
 
-state_change change_of(const group_reader& group, api::Groups::SaveStateParams::Reader params) {
+template <class Params>
+state_change change_of(const group_reader& group, Params params) {
   const auto state = sdk::view_of(params.getState());
   sdk::txn::check_limit(state_limit.name, state.size(), state_limit.max_bytes, group.root());
   sdk::txn::check_limit(key_limit.name, params.getKey().size(), key_limit.max_bytes, group.root());
@@ -72,6 +80,16 @@ state_change change_of(const group_reader& group, api::Groups::SaveStateParams::
   return change;
 }
 
+void require_version(const group_reader& group, const key_state& stored, std::uint64_t version) {
+  if (stored.version == version) return;
+  sdk::txn::refuse(
+      troupe::error_code::bad_version,
+      troupe::formatted("this key's state in the group {} has the version {}, not {}, because "
+                        "another call has saved or deleted it; repeat the request, which starts "
+                        "the entity again with the stored state",
+                        group.name(), stored.version, version));
+}
+
 void save_state(sdk::txn& txn, const settings& options, api::Groups::SaveStateParams::Reader params,
                 api::Groups::SaveStateResults::Builder results) {
   const auto group = open_states(txn, params.getGroup(), troupe::permission_write);
@@ -79,13 +97,7 @@ void save_state(sdk::txn& txn, const settings& options, api::Groups::SaveStatePa
   const auto key = sdk::view_of(params.getKey());
   auto states = open_as_owner(txn, group, key, params.getToken());
   const auto stored = states.load(key);
-  if (stored.version != params.getVersion())
-    sdk::txn::refuse(
-        troupe::error_code::bad_version,
-        troupe::formatted("this key's state in the group {} has the version {}, not {}, because "
-                          "another call has saved or deleted it; repeat the request, which starts "
-                          "the entity again with the stored state",
-                          group.name(), stored.version, params.getVersion()));
+  require_version(group, stored, params.getVersion());
   const auto saved = states.save(stored, change);
   results.setVersion(saved.version);
   results.setAlarm(saved.alarm);
@@ -139,6 +151,144 @@ void delete_state(sdk::txn& txn, api::Groups::DeleteStateParams::Reader params,
                           group.name(), group.name()));
 }
 
+// ---------------------------------------------------------------- messages
+
+using send_params = api::Groups::SaveAndSendParams::Reader;
+
+template <class Results>
+void write_deliveries(std::span<const waiting_message> messages, Results results) {
+  auto deliveries = results.initDeliveries(static_cast<unsigned>(messages.size()));
+  for (unsigned i = 0; i < deliveries.size(); ++i) {
+    deliveries[i].setKey(sdk::data_of(messages[i].key));
+    deliveries[i].setId(messages[i].id);
+    deliveries[i].setSender(messages[i].sender);
+    deliveries[i].setContent(sdk::data_of(messages[i].content));
+  }
+}
+
+/// Returns the number of the call's messages and writes.
+std::size_t check_sent(const group_reader& group, send_params params) {
+  const auto count = std::size_t{params.getMessages().size()} + params.getWrites().size();
+  sdk::txn::check_limit(sent_count_limit.name, count, sent_count_limit.max_bytes, group.root());
+  std::size_t bytes = 0;
+  for (const auto message : params.getMessages())
+    bytes += message.getKey().size() + message.getContent().size();
+  for (const auto write : params.getWrites())
+    bytes += write.getKey().size() + write.getData().size();
+  sdk::txn::check_limit(sent_limit.name, bytes, sent_limit.max_bytes, group.root());
+  return count;
+}
+
+void post_messages(sdk::txn& txn, const group_reader& group, send_params params) {
+  if (params.getMessages().size() == 0) return;
+  txn.require_room();
+  const auto sender = group.name() + "/" + printable_prefix(sdk::view_of(params.getKey()));
+  for (const auto message : params.getMessages()) {
+    const auto name = message.getGroup().size() == 0 ? params.getGroup() : message.getGroup();
+    const auto receiver = open_states(txn, name, troupe::permission_write);
+    const auto layout = receiver.stored_layout();
+    if (!layout.is_durable || layout.is_purging || layout.partitions == 0)
+      sdk::txn::refuse(troupe::error_code::bad_arguments,
+                       troupe::formatted("the group {} takes no messages, because it is missing or "
+                                         "not durable; check its name, or start a durable host",
+                                         receiver.name()));
+    mailbox_store{txn, receiver.name(), layout.partitions}.post(
+        sdk::view_of(message.getKey()), sender, sdk::view_of(message.getContent()));
+  }
+}
+
+void send_writes(sdk::txn& txn, send_params params) {
+  std::size_t index = 0;
+  for (const auto write : params.getWrites()) {
+    std::string id{sdk::view_of(write.getKey())};
+    if (id.empty()) id = troupe::formatted("entity-{}-{}", txn.id().value, index++);
+    txn.send({.mount = sdk::view_of(write.getRecipe()),
+              .target = sdk::view_of(write.getTarget()),
+              .id = id,
+              .data = sdk::view_of(write.getData()),
+              .sender = txn.caller(),
+              .is_from_client = true});
+  }
+}
+
+/// Returns the key's next message.
+std::optional<waiting_message> remove_handled(sdk::txn& txn, const group_reader& group,
+                                              std::string_view key, std::uint64_t id) {
+  txn.require(group.root(), troupe::permission_read);
+  mailbox_store messages{txn, group.name(), group.stored_layout().partitions};
+  const auto first = messages.first(key);
+  if (!first || first->id != id)
+    sdk::txn::refuse(troupe::error_code::bad_version,
+                     troupe::formatted("the message {} is not this key's first in the group {}, "
+                                       "because another call has removed it; discard its changes",
+                                       id, group.name()));
+  return messages.remove_and_take(*first);
+}
+
+void save_and_send(sdk::txn& txn, const settings& options, send_params params,
+                   api::Groups::SaveAndSendResults::Builder results) {
+  const auto group = open_states(txn, params.getGroup(), troupe::permission_write);
+  txn.require_level(troupe::feature_level::v0_9, "an entity's `send` or `commit`");
+  auto change = change_of(group, params);
+  const bool sends = check_sent(group, params) > 0;
+  const auto key = sdk::view_of(params.getKey());
+  auto states = open_as_owner(txn, group, key, params.getToken());
+  const auto stored = states.load(key);
+  require_version(group, stored, params.getVersion());
+  // The new version refuses a late copy of this call.
+  if (sends && !change.state) change.state = stored.state;
+  // A full quota must not keep the messages that fill it from being handled.
+  change.needs_room = sends || params.getHandled() == 0;
+  const auto saved = states.save(stored, change);
+  // The messages come first, so that one to this key gets a greater id than the removed one.
+  post_messages(txn, group, params);
+  send_writes(txn, params);
+  if (params.getHandled() != 0) {
+    if (const auto next = remove_handled(txn, group, key, params.getHandled()))
+      write_deliveries(std::span<const waiting_message>{&*next, std::size_t{1}}, results);
+  }
+  results.setVersion(saved.version);
+  results.setAlarm(saved.alarm);
+  txn.count(options.saved);
+}
+
+void take_messages(sdk::txn& txn, api::Groups::TakeMessagesParams::Reader params,
+                   api::Groups::TakeMessagesResults::Builder results) {
+  const auto group = open_states(txn, params.getGroup(), troupe::permission_write);
+  txn.require(group.root(), troupe::permission_read);
+  sdk::txn::check_limit("the maximum number of grants", params.getGrants().size(), max_grants,
+                        group.root());
+  mailbox_store messages{txn, group.name(), group.stored_layout().partitions};
+  const auto due = count_mailboxes(txn, group.name()) == 0
+                       ? due_messages{}
+                       : messages.take(group.owned_among(params.getGrants()), params.getLimit());
+  write_deliveries(due.messages, results);
+  results.setNextMs(due.next_ms);
+  if (due.messages.empty() && due.next_ms != 0) txn.wait_for(messages.bell());
+}
+
+void drop_message(sdk::txn& txn, api::Groups::DropMessageParams::Reader params,
+                  api::Groups::DropMessageResults::Builder results) {
+  const bool is_host = params.getToken() != 0;
+  const auto group = open_states(txn, params.getGroup(),
+                                 is_host ? troupe::permission_write : troupe::permission_delete);
+  const auto key = sdk::view_of(params.getKey());
+  if (is_host) open_as_owner(txn, group, key, params.getToken());
+  require_exists(txn, group);
+  mailbox_store messages{txn, group.name(), group.stored_layout().partitions};
+  if (!messages.reindex_some()) return txn.run_again();
+  const auto first = messages.first(key);
+  if (!first || (params.getId() != 0 && first->id != params.getId()))
+    sdk::txn::refuse(troupe::error_code::no_node,
+                     troupe::formatted("the group {} has no such message for this key; `troupe "
+                                       "doctor` names a key whose message repeats",
+                                       group.name()));
+  messages.remove(*first);
+  results.setId(first->id);
+  if (txn.allows(group.root(), troupe::permission_read, txn.caller()))
+    results.setSender(first->sender);
+}
+
 }  // namespace
 
 void serve_state_methods(sdk::recipe& recipe, const shared_settings& options) {
@@ -148,6 +298,9 @@ void serve_state_methods(sdk::recipe& recipe, const shared_settings& options) {
   recipe.serve(&methods::takeAlarmsRequest, options, take_alarms);
   recipe.serve(&methods::listStatesRequest, list_states);
   recipe.serve(&methods::deleteStateRequest, delete_state);
+  recipe.serve(&methods::saveAndSendRequest, options, save_and_send);
+  recipe.serve(&methods::takeMessagesRequest, take_messages);
+  recipe.serve(&methods::dropMessageRequest, drop_message);
 }
 
 }  // namespace groups

@@ -22,10 +22,6 @@ constexpr std::uint32_t failing_firings = 6;
 constexpr std::size_t step_bytes = std::size_t{512} << 10U;
 constexpr std::size_t page_states = 1000, step_entries = 500;
 
-sdk::znode alarm_indexes(sdk::txn& txn, std::string_view group) {
-  return txn.private_data() / "alarms" / group;
-}
-
 /// For a name that the tree has listed, which need not be one that a caller may choose.
 sdk::znode listed_child(const sdk::znode& parent, std::string_view name) {
   return sdk::znode{parent.path() + "/" + std::string{name}};
@@ -84,16 +80,32 @@ std::optional<key_state> decode_state(std::string_view name, const troupe::blob&
 
 }  // namespace
 
-sdk::znode all_states(sdk::txn& txn) { return txn.private_data() / "states"; }
+sdk::znode all_states(sdk::txn& txn) { return txn.private_data() / entity_states.records; }
 
 std::size_t count_states(sdk::txn& txn, std::string_view group) {
   return txn.child_count(all_states(txn) / group);
 }
 
+std::size_t count_mailboxes(sdk::txn& txn, std::string_view group) {
+  return txn.child_count(txn.private_data() / entity_mailboxes.records / group);
+}
+
+bool has_entity_data(sdk::txn& txn, std::string_view group) {
+  return count_states(txn, group) > 0 || count_mailboxes(txn, group) > 0;
+}
+
 // ---------------------------------------------------------------- reading
 
-state_store::state_store(sdk::txn& txn, std::string_view group, std::size_t partitions)
-    : txn_(txn), group_(group), partitions_(partitions), states_(all_states(txn) / group) {}
+state_store::state_store(sdk::txn& txn, std::string_view group, std::size_t partitions,
+                         const record_kind& kind)
+    : txn_(txn), group_(group), index_name_(kind.index), partitions_(partitions),
+      states_(txn.private_data() / kind.records / group) {}
+
+sdk::znode state_store::alarm_indexes() const { return txn_.private_data() / index_name_ / group_; }
+
+sdk::znode state_store::znode_of(std::string_view name) const {
+  return listed_child(states_, name);
+}
 
 std::uint32_t state_store::partition_of(std::string_view key) const {
   TROUPE_CHECK(partitions_ > 0, "a key is placed in a group without partitions");
@@ -124,7 +136,7 @@ std::string state_store::list(std::string_view after, std::vector<key_state>& pa
 }
 
 bool state_store::has_alarm_before(std::int64_t time_ms) const {
-  const auto indexes = alarm_indexes(txn_, group_) / std::to_string(partitions_);
+  const auto indexes = alarm_indexes() / std::to_string(partitions_);
   return std::ranges::any_of(txn_.children(indexes, partitions_), [&](const std::string& number) {
     const auto head = txn_.children(listed_child(indexes, number), 1);
     return !head.empty() && due_of(head.front()) < time_ms;
@@ -132,7 +144,7 @@ bool state_store::has_alarm_before(std::int64_t time_ms) const {
 }
 
 std::optional<key_state> state_store::failing_alarm() const {
-  const auto noted = txn_.find(alarm_indexes(txn_, group_));
+  const auto noted = txn_.find(alarm_indexes());
   if (!noted || noted->data.size() == 0) return std::nullopt;
   auto stored = find(noted->data.view());
   if (stored && stored->firings < failing_firings) stored.reset();
@@ -152,7 +164,7 @@ std::optional<key_state> state_store::find_by_entry(std::string_view entry) cons
 }
 
 sdk::znode state_store::index_of(std::uint32_t partition) const {
-  return alarm_indexes(txn_, group_) / std::to_string(partitions_) / std::to_string(partition);
+  return alarm_indexes() / std::to_string(partitions_) / std::to_string(partition);
 }
 
 sdk::znode state_store::entry_of(const key_state& stored) const {
@@ -183,8 +195,9 @@ key_state state_store::save(const key_state& stored, const state_change& change)
   }
   if (!change.state && next.alarm == stored.alarm) return stored;
   if (next.state.empty() && next.alarm == 0) next.version = 0;
-  if (next.state.size() > stored.state.size() || (next.alarm != 0 && stored.alarm == 0))
-    txn_.require_room();
+  const bool grows =
+      next.state.size() > stored.state.size() || (next.alarm != 0 && stored.alarm == 0);
+  if (grows && change.needs_room) txn_.require_room();
   replace(stored, next);
   return next;
 }
@@ -196,7 +209,12 @@ bool state_store::erase(std::string_view key) {
   return txn_.remove(states_ / name);
 }
 
-fired_alarms state_store::fire(const std::vector<std::uint32_t>& partitions, std::size_t limit) {
+void state_store::defer(key_state& fired) const {
+  fired.due_ms = due_after(txn_, backoff_ms(fired.firings++));
+}
+
+fired_alarms state_store::fire(const std::vector<std::uint32_t>& partitions, std::size_t limit,
+                               const std::function<std::size_t(const key_state&)>& on_fired) {
   std::multimap<std::string, std::uint32_t> heads;  // The first entry of each partition.
   const auto add_head = [&](std::uint32_t partition) {
     for (auto& entry : txn_.children(index_of(partition), 1))
@@ -215,9 +233,9 @@ fired_alarms state_store::fire(const std::vector<std::uint32_t>& partitions, std
     const auto stored = find_by_entry(entry);
     if (stored && partition_of(stored->key) == partition) {
       auto& next = fired.alarms.emplace_back(*stored);
-      next.due_ms = due_after(txn_, backoff_ms(next.firings++));
+      defer(next);
       replace(*stored, next);
-      bytes += stored->record.size();
+      bytes += stored->record.size() + (on_fired ? on_fired(next) : 0);
     } else {
       txn_.remove(listed_child(index_of(partition), entry));
     }
@@ -227,13 +245,12 @@ fired_alarms state_store::fire(const std::vector<std::uint32_t>& partitions, std
   // The note spares the finding a search of all alarms.
   const auto failing = std::ranges::find_if(
       fired.alarms, [](const key_state& alarm) { return alarm.firings >= failing_firings; });
-  if (failing != fired.alarms.end() && !failing_alarm())
-    txn_.put(alarm_indexes(txn_, group_), failing->name);
+  if (failing != fired.alarms.end() && !failing_alarm()) txn_.put(alarm_indexes(), failing->name);
   return fired;
 }
 
 bool state_store::reindex_some() {
-  const auto indexes = alarm_indexes(txn_, group_);
+  const auto indexes = alarm_indexes();
   auto counts = txn_.children(indexes, 2);
   std::erase(counts, std::to_string(partitions_));
   if (counts.empty() || partitions_ == 0) return true;
@@ -256,7 +273,7 @@ bool state_store::reindex_some() {
 }
 
 bool state_store::purge_some() {
-  return txn_.remove_some(alarm_indexes(txn_, group_)) && txn_.remove_some(states_);
+  return txn_.remove_some(alarm_indexes()) && txn_.remove_some(states_);
 }
 
 }  // namespace groups

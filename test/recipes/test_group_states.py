@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The states and alarms of durable groups on one server: commands, limits, access and findings."""
+"""The states, alarms and messages of durable groups: commands, limits, access and findings."""
 
 import base64
 import json
@@ -38,8 +38,23 @@ class Host:
         taken = self.calls.take_alarms(group=self.group, grants=self.grants)
         return [alarm["key"] for alarm in taken["alarms"]]
 
+    def send(self, key: str, state: str | None = None, **fields: Any) -> Json:
+        names = {"group": self.group, "key": key, "token": self.grants[0]["token"]}
+        if state is not None:
+            fields.update(sets_state=True, state=state)
+        fields.setdefault("version", self.calls.load_state(**names)["version"])
+        return self.calls.save_and_send(**names, **fields)
+
+    def take_messages(self, **fields: Any) -> list[Json]:
+        return self.calls.take_messages(group=self.group, grants=self.grants,
+                                        **fields)["deliveries"]
+
     def leave(self) -> None:
         self.calls.leave(**self.member)
+
+
+def letters(key: str, *contents: str, group: str = "") -> list[Json]:
+    return [{"group": group, "key": key, "content": content} for content in contents]
 
 
 class StatesCase(MessagingCase):
@@ -160,6 +175,64 @@ class Reports(StatesCase):
         wait_until(lambda: "group_" not in self.findings(), "the end of the findings")
 
 
+class Messages(StatesCase):
+
+    def test_a_message_is_removed_once_and_in_order(self) -> None:
+        ann = Host(self.client, self.name)
+        version = ann.send("a", "debited", messages=letters("b", "1", "2"))["version"]
+        ann.send("a", messages=letters("b", "3"))
+        with self.refused("bad_version"):  # A late copy of the last call.
+            ann.send("a", version=version, messages=letters("b", "3"))
+        self.run_group("delete-state", "a")
+        self.assertEqual(ann.take(), [])  # The call of a host that knows only alarms.
+        [first] = ann.take_messages()
+        self.assertEqual(ann.take_messages(wait_ms=50), [])
+        self.assertEqual(wait_until(ann.take_messages, "the repetition"), [first])
+        [second] = ann.send("b", "1", handled=first["id"])["deliveries"]
+        with self.refused("bad_version", "has removed it"):
+            ann.send("b", "11", handled=first["id"])
+        self.assertEqual((first["content"], second["content"]), ("1", "2"))
+        self.run_group("drop-message", "b")
+        [third] = ann.take_messages()
+        self.assertEqual(ann.send("b", "13", handled=third["id"])["deliveries"], [])
+        self.assertIn("no such message", self.run_group("drop-message", "b", code=3))
+
+    def test_a_refusal_fails_the_whole_save(self) -> None:
+        ann, owner = Host(self.client, self.name), self.connect(auth=OWNER)
+        closed = f"{self.name}-closed"
+        owner.create(f"{MOUNT}/{closed}", acl=OWNER_ONLY, parents=True)
+        Host(owner, closed)
+        put = {"recipe": "/troupe/queues", "target": self.name, "data": "late"}
+        for code, fields in (
+                ("bad_request", {"messages": letters("b", "1", group="missing")}),
+                ("no_auth", {"messages": letters("b", "1", group=closed)}),
+                ("limit_exceeded", {"messages": letters("b", *"x" * 100)}),
+                ("no_node", {"writes": [put, {"recipe": "/troupe/tasks", "target": "missing"}]}),
+                ("bad_request", {"writes": [put, {"recipe": "/troupe/triggers",
+                                                  "target": "on_failure:etl"}]})):
+            with self.subTest(fields), self.refused(code):
+                ann.send("a", "late", **{"writes": [put], **fields})
+        self.assertIn("stores nothing", self.run_group("state", "a", code=3))
+        ann.send("a", "late", writes=[put])
+        taken = self.client.recipe("queues").take(queue=self.name, max=10)["messages"]
+        self.assertEqual([message["data"] for message in taken], ["late"])
+
+    def test_messages_survive_a_resize_and_go_with_their_group(self) -> None:
+        ann = Host(self.client, self.name)
+        ann.send("a", messages=letters("b", "1") + letters("c", "2"))
+        ann.leave()
+        self.run_group("configure", "--partitions", "5")
+        with self.refused("bad_request", "destroys all its states"):
+            Host(self.client, self.name, fixed_partitions=5, durable=False)
+        bob = Host(self.client, self.name, "bob", fixed_partitions=5)
+        self.assertCountEqual([taken["key"] for taken in bob.take_messages()], "bc")
+        bob.leave()
+        self.assertIn("has messages for 2 keys", self.run_group("delete", code=3))
+        self.run_group("delete", "--with-states")
+        Host(self.client, self.name)
+        self.run_group("drop-message", "b", code=3)
+
+
 class Room(StatesCase):
     options = {"tree.enforce_quota": "true", "groups.max_mount_bytes": "64KiB"}
 
@@ -172,7 +245,11 @@ class Room(StatesCase):
     def check_only_growth_fails(self, code: str) -> None:
         ann = Host(self.client, self.name)
         ann.save("a", "x" * 1000, wake_after_ms=0)
+        ann.send("a", messages=letters("b", "1"))
         self.fill(ann, code)
+        with self.refused(code):
+            ann.send("a", messages=letters("b", "x" * 2000))
+        ann.send("b", "x" * 500, handled=ann.take_messages()[0]["id"])
         with self.refused(code):
             ann.save("a", "x" * 2000)
         ann.leave()
@@ -221,6 +298,20 @@ class FrozenSamples(StatesCase):
         bob = Host(self.client, "accounts", "bob", fixed_partitions=3)
         taken = groups.take_alarms(group="accounts", grants=bob.grants)
         self.assertGreaterEqual(taken["next_ms"], 0)
+
+
+class FrozenMessages(StatesCase):
+    options = {"tree.skip_acl": "true"}
+
+    def test_the_stored_layout_is_read(self) -> None:
+        samples = json.loads((servers.ROOT / "test/frozen/group-messages.json").read_text())
+        znodes, ann = self.kazoo(), Host(self.client, "accounts")
+        for path, data in samples.items():
+            znodes.ensure_path(f"{MOUNT}/{path}")
+            znodes.set(f"{MOUNT}/{path}", base64.b64decode(data))
+        self.assertEqual(ann.take_messages(), [
+            {"key": "account-9", "id": "7", "sender": "accounts/account-7", "content": "first"}])
+        self.assertEqual(ann.send("account-9", handled="7")["deliveries"][0]["content"], "second")
 
 
 if __name__ == "__main__":

@@ -34,8 +34,9 @@ PLUGINS = {} if "BANK_PROGRAM" in os.environ else {
     "TROUPE_PLUGIN_PATH": str(BUILD / "lib/troupe/plugins")}
 BANK_PORT, PEER_PORT = 4242, 2888
 DEADLINE_S = 90
-# These four are constants of bank.cpp.
+# These are constants of bank.cpp.
 PARTITIONS, OPENING_BALANCE, MAX_INTEREST, INTEREST_PERIOD_S = 64, 1000, 10, 5
+CHECKSUM_MODULUS = 1_000_000_007
 CUSTOMERS = [f"customer{number}" for number in range(8)]
 SAVERS = [f"saver{number}" for number in range(6)]  # After their first request, only alarms act.
 
@@ -136,6 +137,7 @@ class Bank:
         self.failures: list[str] = []
         self._transfers: collections.Counter[str] = collections.Counter()
         self._capital = dict.fromkeys(CUSTOMERS + SAVERS, OPENING_BALANCE)
+        self._checksums: dict[str, dict[str, int]] = collections.defaultdict(dict)
         self._books, self._closing = threading.Lock(), threading.Event()
         self._customers: list[Worker] = []
         self._opened_at = time.monotonic()
@@ -227,6 +229,8 @@ class Bank:
             self._transfers[payer] += 1
             self._capital[payer] -= amount
             self._capital[payee] += amount
+            checksum = self._checksums[payee].get(payer, 0) * 31 + self._transfers[payer]
+            self._checksums[payee][payer] = checksum % CHECKSUM_MODULUS
 
     def _pay_others(self, name: str, through: tuple[int, ...]) -> None:
         while not self._closing.is_set():
@@ -295,9 +299,12 @@ class Bank:
             if name in SAVERS:  # A wake that came early or counted twice would pay too much.
                 self.case.assertLessEqual(interest / MAX_INTEREST * INTEREST_PERIOD_S,
                                           time.monotonic() - self._opened_at, name)
-            return interest > old_interest and ledger["balance"] - interest == self._capital[name]
+            # A lost, repeated or reordered transfer changes a checksum.
+            return (interest > old_interest and ledger["checksums"] == self._checksums[name]
+                    and ledger["balance"] - interest == self._capital[name])
         try:
-            self.wait(is_exact, f"{name} to have {self._capital[name]}, and to earn more interest")
+            self.wait(is_exact, f"{name} to have {self._capital[name]}, the checksums "
+                                f"{self._checksums[name]}, and more interest")
         except AssertionError as error:
             raise AssertionError(f"{self._ledger(name)}: {error}") from error
 

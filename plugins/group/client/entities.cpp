@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <exception>
+#include <memory>
 #include <stdexcept>
 #include <unordered_map>
 #include <utility>
@@ -16,8 +17,8 @@
 
 #include "../core/key_hash.hpp"
 #include "failures.hpp"
-#include "linked_member.hpp"
 #include "mailbox_probe.hpp"
+#include "receiving_member.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -44,12 +45,13 @@ caf::actor handle_of(routing::actor_ref actor) {
 }
 
 /// A member's actor. This part holds the requests and the saves, and spawns the entities.
-class entity_supervisor final : public linked_member {
+class entity_supervisor final : public receiving_member {
 public:
   /// Without `spawn_entity`, the member hosts no entities.
   entity_supervisor(caf::actor_config& config, endpoint servers, entities_options options,
-                    entity_factory spawn_entity)
-      : linked_member(config, std::move(servers), std::move(options), spawn_entity != nullptr),
+                    entity_factory spawn_entity, bool is_stateful)
+      : receiving_member(config, std::move(servers), std::move(options), spawn_entity != nullptr,
+                         is_stateful),
         spawn_entity_(std::move(spawn_entity)) {}
 
   void on_exit() override {
@@ -81,6 +83,7 @@ private:
     optional_promise promise;
     caf::actor_addr sender;  ///< Keeps a later actor from getting the same `actor_ref`.
     save changes;
+    std::unique_ptr<save_extras> extras = {};
     std::optional<call_error> error = {};  ///< From the servers.
   };
 
@@ -102,6 +105,10 @@ private:
       on_forwarded(*forwarded);
     } else if (content.match_elements<save>()) {
       on_save(sender, std::move(content.get_mutable_as<save>(0)));
+    } else if (content.match_elements<extended_save>()) {
+      auto& sent = content.get_mutable_as<extended_save>(0);
+      on_save(sender, std::move(sent.changes),
+              std::make_unique<save_extras>(std::move(sent.extras)));
     } else if (content.match_elements<passivate>()) {
       on_passivate(sender);
     } else if (content.match_elements<mailbox_probed>()) {
@@ -125,6 +132,10 @@ private:
     auto sender = promise ? caf::actor{} : caf::actor_cast<caf::actor>(current_sender());
     pending_.emplace(id, pending_request{std::move(promise), std::move(sender), content});
     return id;
+  }
+
+  void hold_message(request_id id, caf::message content) override {
+    pending_.emplace(id, pending_request{{}, {}, std::move(content)});
   }
 
   void on_forwarded(const forwarded_request& received) {
@@ -181,6 +192,10 @@ private:
                     exception_of(error));
     if (pending.promise)
       pending.promise->deliver(std::move(answer));
+    else if (is_message(id) && failed_save_of(pending.receiver) != nullptr)
+      on_message_failed(id, "a save has failed: " + to_string(*failed_save_of(pending.receiver)));
+    else if (is_message(id))
+      on_message_answered(id, error);
     else if (error && is_wake(pending))
       warn_of_wake(pending, to_call_error(error).message, error == caf::sec::unexpected_message);
     else if (error)
@@ -193,6 +208,10 @@ private:
   void reject(request_id id, failure reason, const std::string& detail) override {
     auto entry = pending_.extract(id);
     auto& pending = entry.mapped();
+    if (is_message(id))
+      return on_message_failed(id, reason == failure::returned
+                                       ? std::string{}
+                                       : failure_error(setup(), "it", reason, detail).message);
     if (reason == failure::returned && is_wake(pending)) return;
     if (reason == failure::entity_failed) {
       const auto* const cause = failed_save_of(pending.receiver);
@@ -281,7 +300,8 @@ private:
 
   // ---------------------------------------------------------------- states and alarms
 
-  void on_save(routing::actor_ref sender, save changes) {
+  void on_save(routing::actor_ref sender, save changes,
+               std::unique_ptr<save_extras> extras = nullptr) {
     auto promise = promise_if_request();
     if (!is_entity(sender)) return refuse(std::move(promise), not_an_entity("save"));
     if (!setup().durable)
@@ -291,8 +311,8 @@ private:
     if (changes.wake_after) changes.wake_after = std::max(*changes.wake_after, milliseconds{0});
     const bool changes_alarm = changes.wake_after || changes.cancel_wake;
     const auto id = next_id();
-    saves_.emplace(
-        id, pending_save{std::move(promise), handle_of(sender).address(), std::move(changes)});
+    saves_.emplace(id, pending_save{std::move(promise), handle_of(sender).address(),
+                                    std::move(changes), std::move(extras)});
     core().on_save(id, sender, changes_alarm);
   }
 
@@ -300,7 +320,9 @@ private:
   template <class Request, class Handler>
   void call_unless(std::optional<call_error> refusal, Request request, Handler handler) {
     if (!refusal) return call(std::move(request), std::move(handler));
-    after(milliseconds{0}, [handler, error = std::move(*refusal)] { handler(error); });
+    after(milliseconds{0}, [handler, error = std::move(*refusal)] {
+      handler(call_result<result_for<Request>>{error});
+    });
   }
 
   void load(routing::operation_id operation, const std::string& key, std::uint64_t token) override {
@@ -318,28 +340,44 @@ private:
 
   void write(routing::operation_id operation, const std::string& key, std::uint64_t token,
              std::uint64_t version, std::optional<request_id> id) override {
-    auto changes = id ? std::move(saves_.at(*id).changes) : save{.cancel_wake = true};
+    auto* const pending = id ? &saves_.at(*id) : nullptr;
+    auto changes = pending != nullptr ? std::move(pending->changes) : save{.cancel_wake = true};
     auto refusal = check_save(changes);
     const auto wake_after = refusal ? std::nullopt : changes.wake_after;
-    call_unless(
-        std::move(refusal),
-        groups::save_state{.group = setup().group,
-                           .key = key,
-                           .token = token,
-                           .version = version,
-                           .sets_state = changes.state.has_value(),
-                           .state = std::move(changes.state).value_or(std::string{}),
-                           .wake_after = changes.wake_after,
-                           .ends_alarm = changes.cancel_wake,
-                           .mount = setup().mount},
-        [this, operation, key, id, wake_after](const call_result<save_state_result>& outcome) {
-          if (!outcome && id) note_failed_save(*id, outcome.error());
-          core().on_written(operation, key,
-                            outcome ? routing::stored_state{outcome->version, outcome->alarm}
-                                    : routing::stored_state{.error = to_string(outcome.error())},
-                            wake_after);
-          after_event();
-        });
+    auto on_end = [this, operation, key, id, wake_after](const auto& outcome) {
+      if (!outcome && id) note_failed_save(*id, outcome.error());
+      core().on_written(operation, key,
+                        outcome ? routing::stored_state{outcome->version, outcome->alarm}
+                                : routing::stored_state{.error = to_string(outcome.error())},
+                        wake_after);
+      if constexpr (requires { outcome->deliveries; }) {
+        if (outcome) deliver_messages(outcome->deliveries);
+      }
+      after_event();
+    };
+    if (pending == nullptr || !pending->extras)
+      return call_unless(std::move(refusal),
+                         save_call<groups::save_state>(key, token, version, std::move(changes)),
+                         std::move(on_end));
+    auto sending = save_call<groups::save_and_send>(key, token, version, std::move(changes));
+    sending.handled = pending->extras->handled;
+    sending.messages = std::move(pending->extras->messages);
+    sending.writes = std::move(pending->extras->writes);
+    call_unless(std::move(refusal), std::move(sending), std::move(on_end));
+  }
+
+  template <class Request>
+  [[nodiscard]] Request save_call(const std::string& key, std::uint64_t token,
+                                  std::uint64_t version, save&& changes) const {
+    return {.group = setup().group,
+            .key = key,
+            .token = token,
+            .version = version,
+            .sets_state = changes.state.has_value(),
+            .state = std::move(changes.state).value_or(std::string{}),
+            .wake_after = changes.wake_after,
+            .ends_alarm = changes.cancel_wake,
+            .mount = setup().mount};
   }
 
   void note_failed_save(request_id id, const call_error& error) {
@@ -405,7 +443,8 @@ private:
 };
 
 caf::actor spawn_member(const std::string& function, caf::actor_system& system, endpoint servers,
-                        entities_options options, entity_factory spawn_entity) {
+                        entities_options options, entity_factory spawn_entity,
+                        bool is_stateful = false) {
   const auto require = [&](bool holds, const std::string& rule) {
     if (!holds) throw std::invalid_argument{formatted("{}: {}", function, rule)};
   };
@@ -422,7 +461,7 @@ caf::actor spawn_member(const std::string& function, caf::actor_system& system, 
     *timeout = std::min(*timeout, max_period);
   }
   return system.spawn<entity_supervisor>(std::move(servers), std::move(options),
-                                         std::move(spawn_entity));
+                                         std::move(spawn_entity), is_stateful);
 }
 
 }  // namespace
@@ -438,6 +477,12 @@ caf::actor spawn_entities(caf::actor_system& system, endpoint servers, entities_
     throw std::invalid_argument{"spawn_entities: pass a function that spawns an entity"};
   return spawn_member("spawn_entities", system, std::move(servers), std::move(options),
                       std::move(spawn_entity));
+}
+
+caf::actor spawn_stateful_member(caf::actor_system& system, endpoint servers,
+                                 entities_options options, entity_factory spawn_entity) {
+  return spawn_member("spawn_entities", system, std::move(servers), std::move(options),
+                      std::move(spawn_entity), true);
 }
 
 caf::actor spawn_entity_client(caf::actor_system& system, endpoint servers,

@@ -8,6 +8,7 @@
 
 #include <troupe/adapter/messages.hpp>
 #include <troupe/base/text.hpp>
+#include <troupe/sdk/log.hpp>
 
 namespace troupe::groups {
 namespace {
@@ -84,6 +85,17 @@ std::optional<call_error> check_save(const save& changes) {
   return check_size(state_limit, changes.state ? changes.state->size() : 0);
 }
 
+std::optional<call_error> check_extras(const save_extras& extras) {
+  if (auto error = check_size(sent_count_limit, extras.messages.size() + extras.writes.size()))
+    return error;
+  std::size_t bytes = 0;
+  for (const auto& sent : extras.messages)
+    bytes += sent.key.size() + sent.content.size();
+  for (const auto& written : extras.writes)
+    bytes += written.key.size() + written.data.size();
+  return check_size(sent_limit, bytes);
+}
+
 std::string key_as_text(std::string_view key) {
   constexpr std::size_t max_bytes = 100;
   std::string text;
@@ -128,6 +140,19 @@ call_error wake_error(const entities_options& options, std::string_view key,
                 key_as_text(key), options.group, cause,
                 lacks_handler ? "give the entity a handler for groups::wake"
                               : "correct that cause, or delete the key's state")};
+}
+
+call_error message_error(const entities_options& options, std::string_view key,
+                         const std::string& cause) {
+  return {troupe::client::fault::refused, "entity_failed",
+          formatted("a message to the key {} of the group {} has failed ({}), so it repeats; "
+                    "correct that cause, or run `troupe group drop-message`",
+                    key_as_text(key), options.group, cause)};
+}
+
+void log_refusal(std::string_view key, const std::string& sender, const std::string& reason) {
+  sdk::log::warning("entity_message_refused",
+                    {{"key", key_as_text(key)}, {"sender", sender}, {"reason", reason}});
 }
 
 call_error plain_message_error(const entities_options& options, call_error cause) {

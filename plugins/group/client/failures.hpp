@@ -10,6 +10,7 @@
 
 #include "../core/state_limits.hpp"
 #include "core/effects.hpp"
+#include "stored_messages.hpp"
 
 namespace troupe::groups {
 
@@ -18,6 +19,7 @@ namespace troupe::groups {
 /// A call far above a limit would close the connection, so a host checks it before it sends it.
 [[nodiscard]] std::optional<call_error> check_size(const size_limit& limit, std::size_t size);
 [[nodiscard]] std::optional<call_error> check_save(const save& changes);
+[[nodiscard]] std::optional<call_error> check_extras(const save_extras& extras);
 
 /// A key may have any bytes. Returns its start, with `?` for each byte that is not printable.
 [[nodiscard]] std::string key_as_text(std::string_view key);
@@ -33,7 +35,12 @@ namespace troupe::groups {
 /// The warning about a wake that has ended with `cause`.
 [[nodiscard]] call_error wake_error(const entities_options& options, std::string_view key,
                                     const std::string& cause, bool lacks_handler);
-/// The warning about an entity's error that no caller awaits, as after `context::send`.
+/// The warning about a stored message that has failed with `cause`.
+[[nodiscard]] call_error message_error(const entities_options& options, std::string_view key,
+                                       const std::string& cause);
+/// Logs that a stored message is dropped, because its handler has returned an error.
+void log_refusal(std::string_view key, const std::string& sender, const std::string& reason);
+/// The warning about an entity's error that no caller awaits.
 [[nodiscard]] call_error plain_message_error(const entities_options& options, call_error cause);
 /// The error for a request whose values CAF has dropped, because it could not deserialise one.
 [[nodiscard]] call_error unreadable_request_error(const entities_options& options);

@@ -124,6 +124,7 @@ void group_member::after_event() {
   after(tick_period, [this] {
     is_ticking_ = false;
     core().on_tick();
+    on_partitions();
     after_event();
   });
 }
@@ -239,6 +240,7 @@ void group_member::apply(const std::vector<member_status>& members) {
   }
   core().on_group(next);
   on_members(members);
+  on_partitions();
   after_event();
 }
 

@@ -35,6 +35,8 @@ protected:
   virtual void on_members(const std::vector<member_status>& members) = 0;
   /// This member is drained. The subclass calls `leave_group` when no peer forwards to it.
   virtual void on_drained() = 0;
+  /// The served partitions may have changed. Follows each tick and each change of the group.
+  virtual void on_partitions() = 0;
 
   [[nodiscard]] static routing::duration steady_now();
   routing::router& core();

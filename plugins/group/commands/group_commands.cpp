@@ -257,6 +257,10 @@ int delete_state(recipe_client& client, const arguments& given) {
   return client.print(client.call("delete_state", key_params(given)), "");
 }
 
+int drop_message(recipe_client& client, const arguments& given) {
+  return client.print(client.call("drop_message", key_params(given)), "");
+}
+
 int configure_group(recipe_client& client, const arguments& given) {
   json_value params{{"group", given.group}};
   if (given.partitions && *given.partitions < 0)
@@ -355,7 +359,7 @@ void add_group_commands(cli::command_host& host) {
   {
     auto [command, given] = add("delete", "Delete a group that has no members", delete_group);
     command.add_flag("--with-states", given.with_states,
-                     "Also delete the stored states and alarms of its entities");
+                     "Also delete the states, alarms and messages of its entities");
   }
   add("states", "List the keys of entities that have a stored state or an alarm", list_states);
   {
@@ -370,13 +374,18 @@ void add_group_commands(cli::command_host& host) {
                     "The key. A live entity keeps its value until its next save fails")
         ->required();
   }
+  {
+    auto [command, given] =
+        add("drop-message", "Drop the first message that waits for an entity", drop_message);
+    command.add_option("KEY", given.key, "The receiver's key")->required();
+  }
   auto [command, given] = add("remove", "Remove a member, and fence its partitions", remove_member);
   command.add_option("MEMBER", given.member, "The member's name")->required();
   commands.add("list", "List the groups", list_groups);
   commands.add_examples({"configure crawlers --partitions 12", "verify crawlers 3 4294967301",
                          "show crawlers", "delete crawlers", "remove crawlers crawler-1", "list",
                          "states accounts", "state accounts account-9",
-                         "delete-state accounts account-9"});
+                         "delete-state accounts account-9", "drop-message accounts account-9"});
   add_suggestions_and_completion(host.root);
 }
 

@@ -16,5 +16,9 @@ inline constexpr size_limit state_limit{"the maximum size of an entity's state i
                                         std::size_t{256} << 10U};
 inline constexpr size_limit key_limit{"the maximum size of a stored key in bytes",
                                       std::size_t{512} << 10U};
+/// These two apply to the messages and the writes to other recipes of one save together.
+inline constexpr size_limit sent_limit{"the maximum size of one save's messages in bytes",
+                                       std::size_t{256} << 10U};
+inline constexpr size_limit sent_count_limit{"the maximum number of one save's messages", 100};
 
 }  // namespace troupe::groups

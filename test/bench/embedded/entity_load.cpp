@@ -2,9 +2,11 @@
 // Prints the rate of plain requests, that of requests to entities, and the extra bytes per entity.
 // The mode `durable` prints the rates of guarded writes, of hand-written saves and of `stateful`,
 // and the milliseconds of a handover with few and with many stored entities.
+// The mode `transfers` prints the rates of plain saves and of transfers between 64 accounts.
 #include <malloc.h>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -12,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <semaphore>
 #include <stdexcept>
 #include <string>
 #include <vector>
@@ -298,14 +301,66 @@ void measure_durable(const std::string& folder, std::uint64_t requests, std::uin
   std::cout << handover_time(system, server, states) << std::endl;
 }
 
+struct credit_count {
+  std::atomic<std::uint64_t> missing = 0;
+  std::binary_semaphore complete{0};
+};
+
+/// Each request is a debit, and sends a credit to the next account.
+groups::entity_rules transfer_rules(caf::actor_system& system,
+                                    const std::shared_ptr<credit_count>& credits) {
+  return groups::stateful<std::int64_t>(
+      system,
+      {[](std::int64_t balance) { return std::to_string(balance); },
+       [](const std::string& text) { return std::stoll(text); }},
+      [](groups::context<std::int64_t>& payer, std::uint64_t number) {
+        --payer.state;
+        payer.send("customer-" + std::to_string((number + 1) % savers), std::int32_t{1});
+        return number;
+      },
+      [credits](groups::context<std::int64_t>& payee, std::int32_t amount) {
+        payee.state += amount;
+        payee.after_save([credits] {
+          if (--credits->missing == 0) credits->complete.release();
+        });
+      });
+}
+
+/// A round of transfers ends when its last credit is saved.
+void measure_transfers(const std::string& folder, std::uint64_t requests) {
+  node_config config;
+  caf::actor_system system{config};
+  const auto server = start_server(system, folder);
+  if (const auto failure = server.wait_ready()) throw std::runtime_error{failure->message};
+  const auto credits = std::make_shared<credit_count>();
+  local_group counter_group{system, server, "counters"}, account_group{system, server, "accounts"};
+  const scoped_exit counters{counter_group.add_member(counting_rules(system))};
+  const scoped_exit accounts{account_group.add_member(transfer_rules(system, credits))};
+  std::vector<double> save_rates, transfer_rates;
+  for (int round = 0; round < 5; ++round) {
+    save_rates.push_back(run(system, {always(counters.actor), savers, requests}, savers));
+    credits->missing = requests;
+    const auto start = std::chrono::steady_clock::now();
+    run(system, {always(accounts.actor), savers, requests}, savers);
+    if (!credits->complete.try_acquire_for(std::chrono::minutes{1}))
+      throw std::runtime_error{"a credit has not arrived"};
+    const std::chrono::duration<double> time = std::chrono::steady_clock::now() - start;
+    transfer_rates.push_back(static_cast<double>(requests) / time.count());
+  }
+  std::cout << median(save_rates) << ' ' << median(transfer_rates) << std::endl;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
   try {
     if (argc != 5)
-      throw std::invalid_argument{"usage: entity_bench FOLDER IN_FLIGHT|durable REQUESTS ENTITIES"};
+      throw std::invalid_argument{
+          "usage: entity_bench FOLDER IN_FLIGHT|durable|transfers REQUESTS ENTITIES"};
     if (std::string{argv[2]} == "durable")
       measure_durable(argv[1], std::stoull(argv[3]), std::stoull(argv[4]));
+    else if (std::string{argv[2]} == "transfers")
+      measure_transfers(argv[1], std::stoull(argv[3]));
     else
       measure(argv[1], std::stoull(argv[2]), std::stoull(argv[3]), std::stoull(argv[4]));
     return 0;

@@ -64,14 +64,17 @@ def run_entities(folder: pathlib.Path, mode: str, requests: int, count: int) -> 
 def durable_entities(folder: pathlib.Path, requests: int, count: int) -> Figures:
     """Saves must have half the rate of guarded writes, and `stateful` 0.9 of the rate of saves.
 
-    Many states may double a handover.
+    Transfers must have a third of the rate of plain saves. Many states may double a handover.
     """
     writes, saves, stateful, few, many = run_entities(folder, "durable", requests, count)
+    plain, transfers = run_entities(folder, "transfers", requests, count)
     return [figure("guarded writes, 64 entities", writes, "writes/s"),
             figure("saves, 64 entities", saves, "saves/s"),
             figure("guarded rate / save rate", writes / saves, "times", 2),
             figure("stateful, 64 entities", stateful, "saves/s"),
             figure("save rate / stateful rate", saves / stateful, "times", 1.11),
+            figure("transfers, 64 accounts", transfers, "transfers/s"),
+            figure("stateful rate / transfer rate", plain / transfers, "times", 3),
             figure("handover, 100 stored entities", few, "ms"),
             figure(f"handover, {count:,} stored entities", many, "ms"),
             figure("handover with many / with few", many / few, "times", 2)]

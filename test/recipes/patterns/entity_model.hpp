@@ -8,16 +8,19 @@ namespace troupe::groups::routing::model {
 
 struct process final : effects {
   struct pending {
-    call* source = nullptr;  ///< Null for a wake.
+    call* source = nullptr;  ///< Null for a wake or a message.
     process* origin = nullptr;
     request_id origin_id = 0;
-    std::uint64_t alarm = 0;
+    std::uint64_t alarm = 0, message = 0;
+    std::string key = {};  ///< Of a message.
   };
   struct pending_save {
     actor* owner = nullptr;
     std::uint64_t value = 0;
     std::optional<duration> wake_after;
     std::function<void(bool)> on_end;
+    std::uint64_t handled = 0;
+    std::string receiver = {};  ///< Of the message that it sends.
   };
 
   process(world& shared, std::size_t number)
@@ -54,6 +57,7 @@ struct process final : effects {
   void finish(request_id id, std::optional<failure> error) {
     expect(requests.contains(id), "a request ends twice");
     const auto ended = requests.extract(id).mapped();
+    if (ended.message != 0) messages.end(ended.key, ended.message);
     if (ended.source == nullptr) return;
     if (ended.origin != nullptr)
       return send(*ended.origin, [=] { ended.origin->take_answer(ended.origin_id, error); });
@@ -154,6 +158,13 @@ struct process final : effects {
       const auto error = is_success ? std::nullopt : std::optional{failure::entity_failed};
       expect(!take_answer(id, error) || !is_unsaved, "an answer shows a state that is not saved");
     };
+    if (handed.message != 0) {
+      receiver.mailbox.emplace_back([this, answer, &receiver, message = handed.message] {
+        if (message <= receiver.last_message) return answer(true);
+        save(receiver, answer, receiver.last_message = message);
+      });
+      return;
+    }
     if (handed.source == nullptr) return deliver_wake(receiver, handed.alarm, answer);
     auto& source = *handed.source;
     expect(receiver.key == source.keys.front(), "a request reaches another key");
@@ -219,8 +230,8 @@ struct process final : effects {
 
   // ---------------------------------------------------------------- states and alarms
 
-  /// Saves the actor's next value, and sometimes an alarm.
-  void save(actor& owner, const std::function<void(bool)>& then) {
+  /// Saves the actor's next value, and sometimes an alarm or a message.
+  void save(actor& owner, const std::function<void(bool)>& then, std::uint64_t handled = 0) {
     if (!all.options.is_durable || !core.is_entity(&owner)) return then(true);
     std::optional<duration> wake_after;
     if (all.sets_alarms && all.chance(4)) wake_after = all.up_to(duration{2'500});
@@ -230,7 +241,9 @@ struct process final : effects {
           if (ok && all.chance(8)) return save(owner, then);
           then(ok);
         });
-    saves[++last_id] = {&owner, ++owner.value, wake_after, on_end};
+    saves[++last_id] = {&owner, ++owner.value, wake_after, on_end, handled};
+    if (all.has_messages && all.sets_alarms && all.chance(3))
+      saves[last_id].receiver = "key" + std::to_string(all.random() % 10);
     core.on_save(last_id, &owner, wake_after.has_value());
   }
 
@@ -262,8 +275,11 @@ struct process final : effects {
     const auto changes = id ? saves.at(*id) : pending_save{};
     const auto apply = [=, &shared = all] {
       auto& stored = shared.records[key];
-      if (!shared.owns(key, token) || stored.version != version)
-        return stored_state{.error = "refused"};
+      const bool is_valid = shared.owns(key, token) && stored.version == version &&
+                            (changes.handled == 0 || changes.handled == shared.next_message(key));
+      if (is_valid && changes.handled != 0) shared.remove_message(key, changes.handled);
+      shared.post_message(changes.receiver, is_valid);
+      if (!is_valid) return stored_state{.error = "refused"};
       stored.version = ++shared.zxid;
       stored.writer = changes.owner;
       if (id)
@@ -314,6 +330,25 @@ struct process final : effects {
             core.on_alarm(last_id, key, alarm);
           }
           core.on_alarms_taken(taken.pause);
+        });
+  }
+
+  void take_messages() {
+    using page = std::vector<std::pair<std::string, std::uint64_t>>;
+    ask_servers(
+        [this, grants = core.served_grants()] {
+          page taken;
+          for (const auto& [key, box] : all.mailboxes)
+            for (const auto& grant : grants)
+              if (all.owns(key, grant.token)) taken.emplace_back(key, all.take_message(key));
+          return taken;
+        },
+        [this](const page& taken) {
+          for (const auto& [key, message] : taken) {
+            if (message == 0 || !messages.begin(key, message)) continue;
+            requests[++last_id] = {.message = message, .key = key};
+            core.on_message(last_id, key);
+          }
         });
   }
 
@@ -392,6 +427,7 @@ struct process final : effects {
 
   void tick() {
     if (core.needs_ticks()) core.on_tick();
+    if (all.has_messages) take_messages();
     const auto is_overdue = [&](duration since) {
       return all.now - since >= all.options.stop_timeout;
     };
@@ -434,6 +470,7 @@ struct process final : effects {
   const std::size_t index;
   const duration clock_offset;
   router core{all.options, *this};
+  inbox messages;
   member_id self = 0;
   std::uint64_t sessions = 0;
   request_id last_id = 0;

@@ -15,6 +15,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "plugins/group/client/core/inbox.hpp"
 #include "plugins/group/client/core/router.hpp"
 #include "plugins/group/core/key_hash.hpp"
 
@@ -56,6 +57,7 @@ struct actor {
   /// An answer that it does not await has followed its last probe. No core can see that.
   bool has_unseen_answer = false;
   std::uint64_t answered_alarm = 0;  ///< Of the last wake that it has answered without an error.
+  std::uint64_t last_message = 0;    ///< The id of the last message that it has handled.
 
   /// Returns a function that takes the answer to a request of this actor, which then runs `then`.
   std::function<void(bool)> expect_answer(bool awaits, std::function<void(bool)> then) {
@@ -75,6 +77,20 @@ struct record {
   const actor* writer = nullptr;
 };
 
+enum class planted_bug : std::uint8_t {
+  none,
+  stores_message_of_refused_save,
+  keeps_handled_message,
+  delivers_newest_message,
+};
+
+/// The messages to one key, by their ids.
+struct mailbox_record {
+  std::deque<std::uint64_t> waiting;
+  duration due{0};
+  std::vector<std::uint64_t> sent, handled;  ///< The history of the committed saves.
+};
+
 struct process;
 
 struct world {
@@ -84,11 +100,14 @@ struct world {
   bool awaits = false;   ///< An actor handles nothing else during a call, and during some saves.
   bool is_slow = false;  ///< Handlers call slow services, and the servers stall.
   bool sets_alarms = true;
+  bool has_messages = false;  ///< Saves send messages while `sets_alarms` holds.
+  planted_bug bug = planted_bug::none;
   duration now{0};
   group_state truth{0, {}, std::vector<ownership>(options.partitions)};
   std::set<member_id> leaving = {};
   std::uint64_t zxid = 0;
   std::map<std::string, record> records = {};
+  std::map<std::string, mailbox_record> mailboxes = {};
   std::map<member_id, process*> members = {};  ///< Also by their former incarnations.
   std::list<actor> actors = {};
   std::deque<call> calls = {};
@@ -114,6 +133,34 @@ struct world {
   void run_services() {
     while (!service_answers.empty() && service_answers.begin()->first <= now)
       service_answers.extract(service_answers.begin()).mapped()();
+  }
+  /// Returns the message that the key must handle next, or zero.
+  std::uint64_t next_message(const std::string& key) {
+    const auto& waiting = mailboxes[key].waiting;
+    if (waiting.empty()) return 0;
+    return bug == planted_bug::delivers_newest_message ? waiting.back() : waiting.front();
+  }
+  /// Returns the key's next message if that is due, and defers it.
+  std::uint64_t take_message(const std::string& key) {
+    if (next_message(key) == 0 || now < mailboxes[key].due) return 0;
+    mailboxes[key].due = now + duration{300};
+    return next_message(key);
+  }
+  void remove_message(const std::string& key, std::uint64_t message) {
+    auto& box = mailboxes[key];
+    box.handled.push_back(message);
+    box.due = now;
+    if (bug != planted_bug::keeps_handled_message || !chance(10)) std::erase(box.waiting, message);
+  }
+  void post_message(const std::string& key, bool is_saved) {
+    if (key.empty() || (!is_saved && bug != planted_bug::stores_message_of_refused_save)) return;
+    mailboxes[key].waiting.push_back(++zxid);
+    if (is_saved) mailboxes[key].sent.push_back(zxid);
+  }
+  bool has_handled_each_message_once_in_order() const {
+    return std::ranges::all_of(mailboxes, [](const auto& entry) {
+      return entry.second.waiting.empty() && entry.second.handled == entry.second.sent;
+    });
   }
   bool owns(const std::string& key, std::uint64_t token) const {
     const auto& grant = truth.partitions[key_hash(key) % options.partitions];

@@ -142,7 +142,35 @@ void run_rolling_restart(mode kind, std::uint64_t seed) {
   REQUIRE(run.all.handled_alarms.empty() == (kind != mode::durable));
 }
 
+bool delivers_once_and_in_order(planted_bug bug, std::uint64_t seed) {
+  cluster run{limits_for(mode::durable, 30, duration{600}), seed};
+  run.all.bug = bug;
+  run.all.has_messages = run.all.has_faults = true;
+  run.run_for(duration{20'000}, true);
+  run.all.has_faults = run.all.sets_alarms = false;
+  run.run_for(duration{60'000}, false);
+  REQUIRE_FALSE(run.all.mailboxes.empty());
+  if (bug == planted_bug::none) run.check_rest();
+  return run.all.has_handled_each_message_once_in_order();
+}
+
 }  // namespace
+
+TEST_CASE("entities: each saved message takes effect once and in order, through random faults") {
+  for (std::uint64_t seed = 1; seed <= 4 + testing::seed_count(4); ++seed) {
+    INFO("seed " << seed);
+    REQUIRE(delivers_once_and_in_order(planted_bug::none, seed));
+  }
+  for (const auto bug :
+       {planted_bug::stores_message_of_refused_save, planted_bug::keeps_handled_message,
+        planted_bug::delivers_newest_message}) {
+    INFO("planted bug " << static_cast<int>(bug));
+    bool is_found = false;
+    for (std::uint64_t seed = 1; seed <= 10 && !is_found; ++seed)
+      is_found = !delivers_once_and_in_order(bug, seed);
+    CHECK(is_found);
+  }
+}
 
 TEST_CASE("entities: routers keep their guarantees through random faults") {
   const auto kind = GENERATE(mode::transient, mode::durable);

@@ -72,9 +72,9 @@ inline caf::error exit_reason_of(const caf::actor& actor) {
 
 class pattern_world {
 public:
-  /// The server has one recipe: that of `plugin`, mounted at `mount`.
-  pattern_world(const std::string& plugin, const std::string& mount)
-      : deployment(app.system, description(plugin, mount), with_faulty_component()),
+  /// The server has one recipe: that of `plugin`, mounted at `mount`. It can also have the queues.
+  pattern_world(const std::string& plugin, const std::string& mount, bool has_queues = false)
+      : deployment(app.system, description(plugin, mount, has_queues), with_faulty_component()),
         servers(deployment), self_(app.system) {
     REQUIRE_FALSE(deployment.wait_ready());
     session_ = spawn_session(self_.ptr(), servers);
@@ -162,11 +162,15 @@ private:
     added.types.add(own_type("app.faulty", {.on_stop = on_stop}));
     return added;
   }
-  [[nodiscard]] embed::yaml description(const std::string& plugin, const std::string& mount) const {
+  [[nodiscard]] embed::yaml description(const std::string& plugin, const std::string& mount,
+                                        bool has_queues) const {
+    const std::string queues =
+        has_queues ? "  queues: { type: recipe.queue, mount: /troupe/queues }\n" : "";
     return server(directory.path, "  host: { type: gateway.rpc, accept_connections: false }\n"
                                   "  faulty: { type: app.faulty }\n"
                                   "  recipe: { type: recipe." +
-                                      plugin + ", mount: " + mount + " }\nplugins: [ " + plugin +
+                                      plugin + ", mount: " + mount + " }\n" + queues +
+                                      "plugins: [ " + plugin + (has_queues ? ", queue" : "") +
                                       " ]\n");
   }
 

@@ -287,7 +287,9 @@ TEST_CASE("stateful: the tester fails the save of a request, a wake or a message
 
   notes.tester.fail_next_save("bob");
   notes.ask("eve", "ss", "bob");
-  CHECK(notes.stored("bob") == "-eve");
+  CHECK(notes.stored("bob").empty());  // The first message holds back the second.
+  notes.tester.advance(1s);
+  CHECK(notes.stored("bob") == "-eveeve");
   notes.ask("eve", "l");
   REQUIRE(notes.tester.errors().size() == 3);
   CHECK_THAT(notes.tester.errors().back().message, Catch::Contains("cannot change the entity"));

@@ -74,16 +74,15 @@ class Upgrade(unittest.TestCase):
         self.addCleanup(host.kill)
 
         def is_settled():
-            """Each old payment is sent again, and must not count twice."""
+            """Bob has received the second transfer, and only that."""
             states = [run_troupe("--server", "127.0.0.1:2191", "group", "state", "accounts",
                                  name).stdout for name in ("ann", "bob")]
             ledgers = [json.loads(state) for state in states if state.startswith("{")]
-            return len(ledgers) == 2 and all(
-                ledger["paid"] == ledger["confirmed"] for ledger in ledgers) and ledgers
+            return len(ledgers) == 2 and ledgers[1]["checksums"] == {"ann": 2} and ledgers
 
         for line in ("ann 1 bob 70", "ann 2 bob 10"):  # The first transfer is a repetition.
             wait_until(lambda line=line: host.ask(line).isdigit(), line, DEADLINE_S)
-        ledgers = wait_until(is_settled, "the receipts of all payments", DEADLINE_S, 0.2)
+        ledgers = wait_until(is_settled, "the credit", DEADLINE_S, 0.2)
         self.assertEqual([ledger["balance"] - ledger["interest"] for ledger in ledgers],
                          [1000 - 70 + 5 - 10, 1000 + 70 - 5 + 10])
 

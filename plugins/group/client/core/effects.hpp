@@ -61,6 +61,8 @@ struct forward_terms {
 struct partition_grant {
   std::uint32_t partition = 0;
   std::uint64_t token = 0;
+
+  bool operator==(const partition_grant&) const = default;
 };
 
 struct spawn_outcome {

@@ -330,14 +330,18 @@ void router::on_written(operation_id operation, const std::string& key, const st
   settle(host_.partition_for(key));
 }
 
-void router::take_due_alarms() {
-  if (!shared_.options.is_durable || stopping_since_ || !alarms_.is_due(shared_.now) ||
-      requests_.wakes() >= max_wakes)
-    return;
+std::vector<partition_grant> router::served_grants() const {
   std::vector<partition_grant> grants;
+  if (!shared_.options.is_durable || stopping_since_) return grants;
   for (std::uint32_t number = 0; number < partitions_.size(); ++number)
     if (partitions_[number].phase == partition_phase::serving)
       grants.push_back({number, partitions_[number].used_token});
+  return grants;
+}
+
+void router::take_due_alarms() {
+  if (!alarms_.is_due(shared_.now) || requests_.wakes() >= max_wakes) return;
+  const auto grants = served_grants();
   if (grants.empty()) return;
   alarms_.begin_take(shared_.now);
   shared_.out.take_alarms(grants);

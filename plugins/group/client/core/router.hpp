@@ -66,6 +66,8 @@ public:
                   std::optional<duration> wake_after);
   /// Makes `id` a wake request for an alarm that `take_alarms` has returned.
   void on_alarm(request_id id, std::string key, std::uint64_t alarm);
+  /// Makes `id` a request for a stored message. Like a peer's request, it is never forwarded.
+  void on_message(request_id id, std::string key) { on_forwarded(id, std::move(key), 0, {}); }
   /// Ends a `take_alarms`. No other alarm is due within `pause`.
   void on_alarms_taken(std::optional<duration> pause);
 
@@ -92,6 +94,8 @@ public:
     return host_.is_empty() && requests_.is_empty();
   }
   [[nodiscard]] bool needs_ticks() const;
+  /// The partitions whose alarms and messages this member takes.
+  [[nodiscard]] std::vector<partition_grant> served_grants() const;
   [[nodiscard]] std::size_t entity_count() const noexcept { return host_.actor_count(); }
   [[nodiscard]] std::vector<member_id> unreachable() const { return links_.unreachable(); }
   [[nodiscard]] std::vector<std::string> stuck_keys() const {

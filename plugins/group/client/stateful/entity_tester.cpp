@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include <troupe/adapter/relay.hpp>
+#include <troupe/adapter/serialization.hpp>
 #include <troupe/base/text.hpp>
 
 #include "../failures.hpp"
@@ -12,7 +12,8 @@
 namespace troupe::groups {
 namespace {
 
-constexpr milliseconds max_wake_retry_pause{60'000};
+constexpr milliseconds max_retry_pause{60'000};
+constexpr std::chrono::sys_days tester_start{std::chrono::year{2026} / 1 / 1};
 
 caf::message failed_answer(const call_error& error) {
   return caf::make_message(to_caf_error(error));
@@ -29,6 +30,13 @@ std::string entity_tester::state(const std::string& key) const {
   return found == states_.end() ? std::string{} : found->second;
 }
 
+void entity_tester::alarm::defer() {
+  due += retry_pause;
+  retry_pause = std::min(retry_pause * 2, max_retry_pause);
+}
+
+std::chrono::system_clock::time_point entity_tester::now() const { return tester_start + now_; }
+
 void entity_tester::advance(milliseconds duration) {
   if (duration < milliseconds{0})
     throw std::invalid_argument{"entity_tester::advance: the duration cannot be negative"};
@@ -36,47 +44,86 @@ void entity_tester::advance(milliseconds duration) {
   for (;;) {
     const auto next =
         std::ranges::min_element(alarms_, {}, [](const auto& entry) { return entry.second.due; });
-    if (next == alarms_.end() || next->second.due > end) break;
-    const auto key = next->first;
-    auto& fired = next->second;
-    now_ = fired.due;
-    fired.due += fired.retry_pause;  // The save of a successful wake replaces this.
-    fired.retry_pause = std::min(fired.retry_pause * 2, max_wake_retry_pause);
-    record_error(run(key, caf::make_message(wake{})));
+    auto due = next == alarms_.end() ? milliseconds::max() : next->second.due;
+    for (const auto& [key, waiting] : mailboxes_)
+      due = std::min(due, waiting.next_delivery.due);
+    if (due > end || due == milliseconds::max()) break;
+    now_ = due;
+    if (next != alarms_.end() && next->second.due == due) {
+      const auto key = next->first;
+      next->second.defer();  // The save of a successful wake replaces this.
+      record_error(handle(key, caf::make_message(wake{})));
+    }
+    deliver_due_messages();
   }
   now_ = end;
 }
 
-caf::message entity_tester::run(const std::string& key, caf::message content) {
-  std::vector<caf::message> outbox;
-  auto answer = handle(key, std::move(content), outbox);
-  while (!outbox.empty()) {
-    for (const auto& sent : std::exchange(outbox, {}))
-      record_error(handle(sent.get_as<std::string>(0), adapter::without_first(sent), outbox));
-  }
-  return answer;
+caf::message entity_tester::serialised(const caf::message& content) const {
+  if (content.empty() || content.match_elements<caf::error>()) return content;
+  auto copy = adapter::deserialize(*rules_.system, adapter::serialize(*rules_.system, content));
+  if (!copy)
+    throw std::invalid_argument{
+        formatted("entity_tester: CAF cannot read the message {} back; check the `inspect` "
+                  "functions of its types",
+                  to_string(content))};
+  return *std::move(copy);
 }
 
-caf::message entity_tester::handle(const std::string& key, caf::message content,
-                                   std::vector<caf::message>& outbox) {
+caf::message entity_tester::run(const std::string& key, const caf::message& content) {
+  const auto answer = handle(key, serialised(content));
+  deliver_due_messages();
+  return serialised(answer);
+}
+
+void entity_tester::post(const sent_message& posted) {
+  sent_.push_back(posted);
+  auto content = serialised(posted.content);
+  if (!posted.receiver.group.empty() && posted.receiver.group != group_) return;
+  const auto entry = mailboxes_.try_emplace(posted.receiver.key, mailbox{alarm{now_}}).first;
+  entry->second.messages.push_back(std::move(content));
+}
+
+void entity_tester::deliver_due_messages() {
+  for (;;) {
+    const auto next = std::ranges::find_if(
+        mailboxes_, [this](const auto& entry) { return entry.second.next_delivery.due <= now_; });
+    if (next == mailboxes_.end()) return;
+    auto& waiting = next->second;
+    waiting.next_delivery.defer();  // The removal replaces this.
+    record_error(handle(next->first, waiting.messages.front(), true));
+    if (waiting.messages.empty()) mailboxes_.erase(next);
+  }
+}
+
+caf::message entity_tester::handle(const std::string& key, caf::message content, bool is_message) {
   std::optional<saved_entity> loaded;
   try {
     if (const auto error = check_size(key_limit, key.size()))
       throw std::length_error{error->message};
-    loaded.emplace(rules_.erased, key, state(key));
+    loaded.emplace(rules_, key, state(key));
   } catch (const std::exception& error) {
     return failed_answer(
         {troupe::client::fault::refused, std::string{name_of(entity_error::spawn_failed)},
          formatted("the entity {} cannot start: {}", key_as_text(key), error.what())});
   }
-  const auto prepared = loaded->prepare(std::move(content));
+  const auto prepared = loaded->prepare(std::move(content), now());
   const auto& call = prepared->call;
-  if (call.error) return caf::make_message(*call.error);
-  if (prepared->changes) {
-    if (const auto error = store(key, *prepared->changes)) return failed_answer(*error);
+  if (call.error && !(is_message && prepared->is_refused)) return caf::make_message(*call.error);
+  if (prepared->changes || is_message) {
+    if (const auto error = store(key, prepared->changes.value_or(save{})))
+      return failed_answer(*error);
   }
+  if (is_message) {
+    auto& waiting = mailboxes_.at(key);
+    waiting.messages.pop_front();
+    waiting.next_delivery = alarm{now_};
+  }
+  if (call.error) return caf::make_message(*call.error);
+  std::ranges::copy(prepared->extras.writes, std::back_inserter(committed_));
+  for (const auto& posted : call.effects.messages)
+    post(posted);
   std::ranges::move(loaded->commit(*prepared), std::back_inserter(errors_));
-  std::ranges::copy(call.effects.messages, std::back_inserter(outbox));
   return call.answer;
 }
 

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include <troupe/adapter/serialization.hpp>
 #include <troupe/base/check.hpp>
 #include <troupe/base/text.hpp>
 
@@ -30,9 +31,8 @@ call_error rules_failure(std::string message) {
 
 }  // namespace
 
-saved_entity::saved_entity(std::shared_ptr<const detail::erased_rules> rules, std::string key,
-                           const std::string& stored)
-    : rules_(std::move(rules)), key_(std::move(key)) {
+saved_entity::saved_entity(entity_rules rules, std::string key, const std::string& stored)
+    : system_(rules.system), rules_(std::move(rules.erased)), key_(std::move(key)) {
   try {
     state_ = rules_->decode(stored);
     encoding_ = rules_->encode(state_.get());
@@ -47,14 +47,21 @@ call_error saved_entity::refusal(const std::string& reason) const {
   return bad_request(formatted("the entity {} {}", key_as_text(key_), reason));
 }
 
-std::unique_ptr<saved_entity::prepared_request> saved_entity::prepare(caf::message request) const {
+std::unique_ptr<saved_entity::prepared_request>
+saved_entity::prepare(caf::message request,
+                      std::optional<std::chrono::system_clock::time_point> now) const {
   auto prepared = std::make_unique<prepared_request>();
   auto& call = prepared->call;
   call.request = std::move(request);
+  call.effects.now = now;
   const char* step = "the handler";
   try {
     rules_->handle(key_, state_.get(), call);
     call.effects.has_returned = true;
+    prepared->is_refused = call.error.has_value();
+    step = "a `send`";
+    if (!call.error && !(call.effects.messages.empty() && call.effects.writes.empty()))
+      plan_messages(*prepared);
     step = "the codec";
     if (!call.new_state)
       call.error = to_caf_error(refusal(
@@ -70,6 +77,16 @@ std::unique_ptr<saved_entity::prepared_request> saved_entity::prepare(caf::messa
                                 key_as_text(key_), text_of_thrown())));
   }
   return prepared;
+}
+
+void saved_entity::plan_messages(prepared_request& prepared) const {
+  auto& effects = prepared.call.effects;
+  prepared.extras.writes = std::move(effects.writes);
+  for (const auto& sent : effects.messages)
+    prepared.extras.messages.push_back({.group = sent.receiver.group,
+                                        .key = sent.receiver.key,
+                                        .content = adapter::serialize(*system_, sent.content)});
+  if (const auto error = check_extras(prepared.extras)) prepared.call.error = to_caf_error(*error);
 }
 
 void saved_entity::plan_save(prepared_request& prepared) const {
@@ -93,7 +110,8 @@ void saved_entity::plan_save(prepared_request& prepared) const {
   // A save that the host refuses would stop the entity, and fail the requests in its mailbox.
   if (const auto error = check_save(changes))
     prepared.call.error = to_caf_error(*error);
-  else if (changes.state || changes.wake_after || changes.cancel_wake)
+  else if (changes.state || changes.wake_after || changes.cancel_wake ||
+           !prepared.extras.is_empty())
     prepared.changes = std::move(changes);
 }
 

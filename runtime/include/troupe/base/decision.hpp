@@ -176,6 +176,8 @@ struct recipe_message {
   std::vector<std::function<void()>>* after_commit = nullptr;
   /// A job with `overlap: forbid` drops the message while it is busy, instead of letting it wait.
   bool is_droppable = false;
+  /// A client has chosen the mount and the data. A receiver that trusts its senders must refuse it.
+  bool is_from_client = false;
 };
 
 /// The lowest hard limits among the quotas that are enforced at a path.

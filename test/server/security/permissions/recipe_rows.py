@@ -66,11 +66,16 @@ def groups():
     ]
     save = durable("save_state", key=SECRET, token=grant["token"], state=SECRET,
                    wake_after_ms=DAY_MS)
+    send = durable("save_and_send", key="sender", token=grant["token"],
+                   messages=[{"key": SECRET, "content": SECRET}])
     yield Story("groups", [
         *host,
         (WRITE,      save),
         (READ,       durable("load_state", key=SECRET)),
         (READ_WRITE, durable("take_alarms", grants=[grant])),
+        (WRITE,      send),
+        (READ_WRITE, durable("take_messages", grants=[grant])),
+        (WRITE,      durable("drop_message", key=SECRET)),
         (READ,       durable("list_states")),
         (ADMIN,      group("configure", partitions=1, settle_ms=0)),
         (WRITE,      group("join", member="one", data=SECRET)),
@@ -106,6 +111,8 @@ def groups():
         (READ,       Command("group states alpha-durable")),
         (READ,       Command(f"group state alpha-durable {SECRET}")),
         (LIST,       Command("group list")),
+        (GIVEN,      send),
+        (WRITE,      Command(f"group drop-message alpha-durable {SECRET}")),
         (WRITE,      Command(f"group delete-state alpha-durable {SECRET}")),
         (WRITE,      Command("group remove alpha-durable host")),
         (WRITE,      Command("group delete alpha")),

@@ -62,19 +62,43 @@ public:
     state = State{};
   }
 
-  /// Calls `function` after the save, at most once: a crash can come between the two. Use the alarm
-  /// for work that must happen. The function must not block, and cannot change the entity. This
-  /// context and the request are still valid then, but the handler's local variables are not.
-  void after_save(std::function<void()> function) {
-    effects_.after_save.push_back(std::move(function));
+  /// The host's calendar time, or the clock of an `entity_tester`. It stands still in a handler.
+  [[nodiscard]] std::chrono::system_clock::time_point now() const {
+    if (!effects_.now) effects_.now = std::chrono::system_clock::now();
+    return *effects_.now;
   }
 
-  /// Sends a request to an entity of this group after the save, at most once. The answer is
-  /// dropped, and an error is logged.
+  /// Makes a `queues::put`, a `topics::publish` or a `tasks::start_run` part of the save, with the
+  /// rights of this process. If the recipe refuses it, the save fails. Without a `mount`, it goes
+  /// to the recipe's default mount.
+  /// @throws std::invalid_argument if a field is set other than the mount, the target, the data or
+  /// a run's key.
+  template <class Request>
+  void commit(const Request& request) {
+    effects_.require_running();
+    effects_.writes.push_back(detail::write_of(request));
+  }
+
+  /// Stores a request to another entity with the save. It takes effect once, and after this
+  /// entity's earlier ones to that receiver. The answer is dropped. The save fails unless CAF can
+  /// serialise the values, and this process may write to the receiver's group.
+  template <class Value, class... Values>
+  void send(entity_address receiver, Value value, Values... values) {
+    effects_.require_running();
+    effects_.messages.push_back(
+        {std::move(receiver), caf::make_message(std::move(value), std::move(values)...)});
+  }
+  /// The same for an entity of this group.
   template <class Value, class... Values>
   void send(std::string receiver_key, Value value, Values... values) {
-    effects_.messages.push_back(
-        caf::make_message(std::move(receiver_key), std::move(value), std::move(values)...));
+    send(entity_address{.key = std::move(receiver_key)}, std::move(value), std::move(values)...);
+  }
+
+  /// For effects outside Troupe. Calls `function` after the save, at most once: a crash can come
+  /// between the two. The function must not block, and cannot change the entity. This context and
+  /// the request are still valid then, but the handler's local variables are not.
+  void after_save(std::function<void()> function) {
+    effects_.after_save.push_back(std::move(function));
   }
 
 private:

@@ -2,6 +2,7 @@
 /// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 
+#include <chrono>
 #include <concepts>
 #include <cstddef>
 #include <functional>
@@ -27,6 +28,7 @@
 #include <caf/result.hpp>
 
 #include <troupe/patterns/entities.hpp>
+#include <troupe/recipes/group.hpp>
 
 namespace troupe::groups {
 
@@ -35,13 +37,58 @@ struct codec;
 template <class State>
 class context;
 
+/// The receiver of `context::send`.
+struct entity_address {
+  std::string group = {};  ///< A durable group at the same mount. Default: the sender's group.
+  std::string key = {};
+};
+
+struct sent_message {
+  entity_address receiver;
+  caf::message content;
+};
+
 namespace detail {
+
+/// Keeps what `txn::send` takes of a request. The members are found by name, so that only a program
+/// that commits to a recipe needs that recipe's header.
+template <class Request>
+recipe_write write_of(const Request& request) {
+  constexpr auto method = request_traits<Request>::method;
+  Request taken;
+  taken.mount = request.mount;
+  recipe_write write;
+  write.recipe = request.mount.empty() ? std::string{method.default_mount} : request.mount;
+  if constexpr (method.name == "queues::put") {
+    write.target = taken.queue = request.queue;
+    write.data = taken.data = request.data;
+  } else if constexpr (method.name == "topics::publish") {
+    write.target = taken.topic = request.topic;
+    write.data = taken.data = request.data;
+  } else if constexpr (method.name == "tasks::start_run") {
+    write.target = taken.job = request.job;
+    write.key = taken.key = request.key;
+    write.data = taken.parameters = request.parameters;
+  } else {
+    static_assert(std::is_void_v<Request>,
+                  "commit takes a queues::put, a topics::publish or a tasks::start_run");
+  }
+  if (taken != request)
+    throw std::invalid_argument{"commit takes only the mount, the target, the data and a run's "
+                                "key; set no other field of " +
+                                std::string{method.name}};
+  return write;
+}
 
 /// The effects that a handler has requested through its context, apart from the new state.
 struct handler_effects {
-  void set_alarm(std::optional<milliseconds> delay) {
+  void require_running() const {
     if (has_returned)
-      throw std::logic_error{"after_save cannot change the entity; do that in the handler"};
+      throw std::logic_error{"after_save cannot change the entity, send or commit; do that in the "
+                             "handler"};
+  }
+  void set_alarm(std::optional<milliseconds> delay) {
+    require_running();
     changes.wake_after = delay;
     changes.cancel_wake = !delay;
   }
@@ -50,7 +97,9 @@ struct handler_effects {
   bool erases = false;
   bool has_returned = false;
   std::vector<std::function<void()>> after_save;
-  std::vector<caf::message> messages;  ///< Each begins with its receiver's key.
+  std::vector<sent_message> messages;
+  std::vector<recipe_write> writes;
+  std::optional<std::chrono::system_clock::time_point> now;  ///< Unset until a handler asks.
 };
 
 /// One call of a handler. Its context refers to `effects`, so it never moves.
