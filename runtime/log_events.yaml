@@ -169,9 +169,6 @@ sections:
     callback_failed:
       meaning: A callback of the application threw an exception.
       action: Fix the application.
-    entity_message_refused:
-      meaning: The handler of the entity `key` has returned an error for a message from `sender`, which is dropped.
-      action: If the message must take effect, let its handler accept it.
     deployment_left_behind:
       meaning: The application destroyed a stuck deployment, whose thread or callback still runs.
       action: Exit the process soon.

@@ -233,6 +233,18 @@ class Messages(StatesCase):
         self.run_group("drop-message", "b", code=3)
 
 
+class MessagesAtLevel8(StatesCase):
+    options = {"broadcast.max_level": "8"}
+
+    def test_only_a_save_without_messages_works(self) -> None:
+        ann = Host(self.client, self.name)
+        ann.save("a", "ten")
+        with self.refused("unimplemented", "level"):
+            ann.send("a", "nine", messages=letters("b", "1"))
+        self.assertEqual(self.run_group("state", "a"), "ten\n")
+        self.assertEqual(ann.take_messages(), [])
+
+
 class Room(StatesCase):
     options = {"tree.enforce_quota": "true", "groups.max_mount_bytes": "64KiB"}
 

@@ -60,14 +60,11 @@ def groups():
     member = calls_on("groups", group="alpha", member="one", incarnation="{join.incarnation}")
     durable = calls_on("groups", group="alpha-durable")
     grant = {"partition": 0, "token": "{assignment.owned.0.token}"}
-    host = [
-        (GIVEN,      durable("join", member="host", fixed_partitions=1, durable=True)),
-        (GIVEN,      durable("assignment", member="host", incarnation="{join.incarnation}")),
-    ]
+    host = [(GIVEN, durable("join", member="host", fixed_partitions=1, durable=True)),
+            (GIVEN, durable("assignment", member="host", incarnation="{join.incarnation}"))]
     save = durable("save_state", key=SECRET, token=grant["token"], state=SECRET,
                    wake_after_ms=DAY_MS)
-    send = durable("save_and_send", key="sender", token=grant["token"],
-                   messages=[{"key": SECRET, "content": SECRET}])
+    send = durable("save_and_send", key="a", token=grant["token"], messages=[{"key": SECRET}])
     yield Story("groups", [
         *host,
         (WRITE,      save),
