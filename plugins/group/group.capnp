@@ -91,12 +91,14 @@ struct OutgoingMessage {
 
 struct RecipeWrite {
   recipe @0 :Text;
-  # The mount of the queues, the topics or the scheduler.
+  # The mount of the queues, the topics or the scheduler. That recipe must have `type`.
   target @1 :Text;
   # The queue, the topic or the job.
   key @2 :Text;
   # The key of a job's run. If it is empty, the run gets a new key.
   data @3 :Data;
+  type @4 :Text;
+  # `recipe.queue`, `recipe.topic` or `recipe.scheduler`.
 }
 
 struct Delivery {

@@ -200,6 +200,11 @@ void post_messages(sdk::txn& txn, const group_reader& group, send_params params)
 void send_writes(sdk::txn& txn, send_params params) {
   std::size_t index = 0;
   for (const auto write : params.getWrites()) {
+    // Other recipes may trust their senders, as the triggers trust the scheduler.
+    const auto type = sdk::view_of(write.getType());
+    if (type != "recipe.queue" && type != "recipe.topic" && type != "recipe.scheduler")
+      sdk::txn::refuse(troupe::error_code::bad_arguments,
+                       "a write's type must be recipe.queue, recipe.topic or recipe.scheduler");
     std::string id{sdk::view_of(write.getKey())};
     if (id.empty()) id = troupe::formatted("entity-{}-{}", txn.id().value, index++);
     txn.send({.mount = sdk::view_of(write.getRecipe()),
@@ -207,7 +212,7 @@ void send_writes(sdk::txn& txn, send_params params) {
               .id = id,
               .data = sdk::view_of(write.getData()),
               .sender = txn.caller(),
-              .is_from_client = true});
+              .type = type});
   }
 }
 

@@ -90,10 +90,6 @@ void add_announcement(sdk::txn& txn, const settings& options, const rule& of, st
 
 void receive_announcement(sdk::txn& txn, const settings& options,
                           const troupe::recipe_message& message) {
-  if (message.is_from_client)
-    sdk::txn::refuse(troupe::error_code::bad_arguments,
-                     txn.mount().path() + " accepts only a scheduler's messages; name the mount of "
-                                          "the queues, the topics or the scheduler");
   const auto line_end = std::min(message.data.find('\n'), message.data.size());
   const auto event = message.data.substr(std::min(line_end + 1, message.data.size()));
   const auto header = nlohmann::json::parse(message.data.substr(0, line_end), nullptr, false);

@@ -13,6 +13,7 @@ from support.python_package import DEADLINE_S, troupe
 from support.servers import wait_until
 
 MOUNT = "/troupe/groups"
+MAILBOX, FIRINGS_OFFSET = "ad35a2d8410db15633848433f3c5109a", 40  # In group-messages.json.
 Json = dict[str, Any]
 
 
@@ -57,7 +58,14 @@ def letters(key: str, *contents: str, group: str = "") -> list[Json]:
     return [{"group": group, "key": key, "content": content} for content in contents]
 
 
+def write(recipe: str, kind: str, target: str, **fields: str) -> Json:
+    return {"recipe": f"/troupe/{recipe}", "type": f"recipe.{kind}", "target": target, **fields}
+
+
 class StatesCase(MessagingCase):
+
+    def findings(self) -> str:
+        return json.dumps(self.http.json("/health")["ensemble_findings"])
 
     def run_group(self, command: str, *words: str, code: int = 0) -> str:
         done = self.troupe("group", command, self.name, *words, code=code)
@@ -150,9 +158,6 @@ class Commands(StatesCase):
 
 class Reports(StatesCase):
 
-    def findings(self) -> str:
-        return json.dumps(self.http.json("/health")["ensemble_findings"])
-
     def test_reports_are_shown_and_become_findings(self) -> None:
         ann, bob = Host(self.client, self.name), Host(self.client, self.name, "bob")
         etag = ann.calls.assignment(**ann.member, with_members=True)["etag"]
@@ -202,20 +207,38 @@ class Messages(StatesCase):
         closed = f"{self.name}-closed"
         owner.create(f"{MOUNT}/{closed}", acl=OWNER_ONLY, parents=True)
         Host(owner, closed)
-        put = {"recipe": "/troupe/queues", "target": self.name, "data": "late"}
+        put = write("queues", "queue", self.name, data="late")
         for code, fields in (
                 ("bad_request", {"messages": letters("b", "1", group="missing")}),
                 ("no_auth", {"messages": letters("b", "1", group=closed)}),
                 ("limit_exceeded", {"messages": letters("b", *"x" * 100)}),
-                ("no_node", {"writes": [put, {"recipe": "/troupe/tasks", "target": "missing"}]}),
-                ("bad_request", {"writes": [put, {"recipe": "/troupe/triggers",
-                                                  "target": "on_failure:etl"}]})):
+                ("no_node", {"writes": [put, write("tasks", "scheduler", "missing")]}),
+                ("bad_request", {"writes": [put, write("elsewhere", "queue", "late")]}),
+                ("bad_request", {"writes": [put, write("topics", "queue", "late")]}),
+                ("bad_request", {"writes": [put, write("triggers", "queue", "on_failure:etl")]}),
+                ("bad_request", {"writes": [write("triggers", "trigger", "on_failure:etl")]})):
             with self.subTest(fields), self.refused(code):
                 ann.send("a", "late", **{"writes": [put], **fields})
         self.assertIn("stores nothing", self.run_group("state", "a", code=3))
         ann.send("a", "late", writes=[put])
         taken = self.client.recipe("queues").take(queue=self.name, max=10)["messages"]
         self.assertEqual([message["data"] for message in taken], ["late"])
+
+    def test_one_save_puts_publishes_and_starts_runs(self) -> None:
+        queues, topics, tasks = map(self.client.recipe, ("queues", "topics", "tasks"))
+        tasks.define_job(job={"name": self.name, "max_active": 10, "tasks": [{"name": "a"}]})
+        receivers = ("queues", "queue"), ("topics", "topic"), ("tasks", "scheduler")
+        writes = [write(*receiver, self.name, data=data) for receiver in receivers for data in "12"]
+        keyed = write("tasks", "scheduler", self.name, key="once", data="3")
+        Host(self.client, self.name).send("a", writes=[*writes, keyed, keyed])
+        for page in queues.take(queue=self.name, max=10), topics.read(topic=self.name, offset=0):
+            self.assertEqual([message["data"] for message in page["messages"]], ["1", "2"])
+
+        def runs() -> list[str]:
+            return [run["run"] for run in tasks.list_runs(job=self.name)["runs"]]
+        wait_until(lambda: "k-once" in runs(), "the last run")
+        self.assertCountEqual([tasks.describe_run(job=self.name, run=run)["parameters"]
+                               for run in runs()], "123")
 
     def test_messages_survive_a_resize_and_go_with_their_group(self) -> None:
         ann = Host(self.client, self.name)
@@ -315,12 +338,27 @@ class FrozenSamples(StatesCase):
 class FrozenMessages(StatesCase):
     options = {"tree.skip_acl": "true"}
 
-    def test_the_stored_layout_is_read(self) -> None:
+    def store_samples(self, group: str, firings: int = 1) -> Host:
         samples = json.loads((servers.ROOT / "test/frozen/group-messages.json").read_text())
-        znodes, ann = self.kazoo(), Host(self.client, "accounts")
+        znodes, host = self.kazoo(), Host(self.client, group)
         for path, data in samples.items():
-            znodes.ensure_path(f"{MOUNT}/{path}")
-            znodes.set(f"{MOUNT}/{path}", base64.b64decode(data))
+            record = bytearray(base64.b64decode(data))
+            if path.endswith(f"mailboxes/accounts/{MAILBOX}"):
+                record[FIRINGS_OFFSET] = firings
+            znode = f"{MOUNT}/{path.replace('accounts', group)}"
+            znodes.ensure_path(znode)
+            znodes.set(znode, bytes(record))
+        return host
+
+    def test_a_waiting_and_a_repeating_message_are_findings(self) -> None:
+        ann = self.store_samples(self.name, firings=5)
+        wait_until(lambda: f"{self.name} has waited a minute" in self.findings(), "the finding")
+        self.assertEqual(len(ann.take_messages()), 1)
+        wait_until(lambda: f"account-9 of the group {self.name} repeats" in self.findings(),
+                   "the finding about the key")
+
+    def test_the_stored_layout_is_read(self) -> None:
+        ann = self.store_samples("accounts")
         self.assertEqual(ann.take_messages(), [
             {"key": "account-9", "id": "7", "sender": "accounts/account-7", "content": "first"}])
         self.assertEqual(ann.send("account-9", handled="7")["deliveries"][0]["content"], "second")

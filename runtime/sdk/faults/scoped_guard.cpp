@@ -83,6 +83,7 @@ public:
     return inner_->remains(tree, path);
   }
   bool receive(decision_tree& tree, const recipe_message& message) const override {
+    if (!message.type.empty() && message.type != owner_->type) return false;
     const handler_scope running{*owner_, handler_kind::hook, "receive"};
     const auto& call = running.handler().call;
     gate_->admit({handler_kind::hook, "receive", call, {}, call == call_identity{}});

@@ -172,6 +172,7 @@ std::shared_ptr<const handler_owner> make_handler_owner(const component_context&
   owner->plugin = context.plugin;
   owner->version = context.plugin_version;
   owner->component = context.name;
+  owner->type = context.type;
   if (context.options.has("mount")) owner->mount = context.options.text("mount");
   owner->limit = limit;
   owner->board = context.deployment.faults;

@@ -163,6 +163,7 @@ TABLES: dict[str, tuple[Row, list[Row]]] = {
         ("entities", "saves per s of 64 entities, and their writes with a `guard`",
          "{saves, 64 entities} and {guarded writes, 64 entities}"),
         ("entities", "saves per s with `groups::stateful`", "{stateful, 64 entities}"),
+        ("entities", "transfers per s between 64 accounts", "{transfers, 64 accounts}"),
         ("entities", "a handover with 100 stored entities", "{handover, 100 stored entities} ms"),
         ("entities", "with 100,000 entities and 10,000 alarms",
          "{handover, 100,000 stored entities} ms")]),

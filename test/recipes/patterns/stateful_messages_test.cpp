@@ -34,6 +34,7 @@ caf::expected<std::string> act(parcel_context& it, const std::string& verb,
   if (verb == "abroad") post("vans", "add", "x");
   if (verb == "local") it.send(argument, local_only{});
   if (verb == "delayed") it.commit(queues::put{.queue = "late", .delay = 1s});
+  if (verb == "astray") it.commit(queues::put{.queue = "late", .mount = argument});
   if (verb == "ship") it.wake_after(milliseconds{std::stoll(argument)});
   return it.state;
 }
@@ -111,6 +112,8 @@ TEST_CASE("stateful: a hand-written actor of another group gets a message", "[em
 
 TEST_CASE("stateful: a parcel that turns late puts exactly one message into a queue", "[embed]") {
   served_parcels world;
+  CHECK_THAT(world.ask("q", "astray", "/elsewhere"),
+             Catch::Contains("no recipe of the type recipe.queue is at /elsewhere"));
   world.ask("p", "ship", "0");
   world.call_until(groups::load_state{"parcels", "p"},
                    [](const auto& got) { return got.version != 0 && got.alarm == 0; });

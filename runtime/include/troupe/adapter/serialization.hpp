@@ -52,7 +52,11 @@ inline std::string serialize(caf::actor_system& system, const caf::message& cont
 #else
   caf::byte_buffer buffer;
   caf::binary_serializer sink{system, buffer};
-  const bool has_failed = !content.save(sink);
+  // CAF writes only type ids, which change when the application inserts a type into its block.
+  std::vector<std::string> names;
+  for (const auto id : content.types())
+    names.emplace_back(caf::query_type_name(id));
+  const bool has_failed = !sink.apply(names) || !content.save(sink);
 #endif
   if (has_failed)
     throw std::invalid_argument{"CAF cannot serialise the message " + to_string(content) +
@@ -73,7 +77,19 @@ inline std::optional<caf::message> deserialize(caf::actor_system& system, std::s
 #if CAF_MAJOR_VERSION == 0
     if (content.load(source)) return std::nullopt;
 #else
-    if (!content.load(source)) return std::nullopt;
+    // A message begins with its type ids. This process's ids for the names replace them.
+    std::vector<std::string> names;
+    std::vector<caf::type_id_t> ids;
+    if (!source.apply(names) || !source.apply(ids)) return std::nullopt;
+    ids.clear();
+    for (const auto& name : names)
+      ids.push_back(caf::query_type_id(name));
+    caf::byte_buffer renumbered;
+    caf::binary_serializer sink{system, renumbered};
+    if (!sink.apply(ids)) return std::nullopt;
+    renumbered.insert(renumbered.end(), source.current(), source.end());
+    caf::binary_deserializer values{system, renumbered};
+    if (!content.load(values)) return std::nullopt;
 #endif
   } catch (const std::exception&) {
     return std::nullopt;

@@ -176,8 +176,9 @@ struct recipe_message {
   std::vector<std::function<void()>>* after_commit = nullptr;
   /// A job with `overlap: forbid` drops the message while it is busy, instead of letting it wait.
   bool is_droppable = false;
-  /// A client has chosen the mount and the data. A receiver that trusts its senders must refuse it.
-  bool is_from_client = false;
+  /// If set, only a recipe of this type gets the message, such as "recipe.queue". Set it when a
+  /// client chooses the mount, because some recipes trust the data of their senders.
+  std::string_view type = {};
 };
 
 /// The lowest hard limits among the quotas that are enforced at a path.
@@ -224,6 +225,12 @@ public:
   /// Lets the recipe at `message.mount` act on the message as a part of this decision.
   /// @throws decision_refused if no such recipe is mounted, or if it refuses.
   virtual void send(const recipe_message& message) {
+    if (!message.type.empty())
+      throw decision_refused{
+          error_code::bad_arguments,
+          formatted("no recipe of the type {} is at {}; set the request's `mount` to the one in "
+                    "the deployment file",
+                    message.type, message.mount)};
     throw decision_refused{
         error_code::unimplemented,
         formatted("no recipe at {} accepts messages; check the path and the deployment file",

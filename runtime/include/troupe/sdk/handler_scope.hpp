@@ -46,6 +46,7 @@ struct handler_owner {
   nanoseconds limit{0};
   std::shared_ptr<fault_board> board;               ///< Receives the notices. May be null.
   std::shared_ptr<faults::watchdog_link> watchdog;  ///< Never null. Keeps its thread running.
+  std::string type;                                 ///< Of the component.
 };
 
 /// Returns the owner of a component's handlers, and starts the watchdog thread if none runs.

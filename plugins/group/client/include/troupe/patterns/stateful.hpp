@@ -70,7 +70,7 @@ public:
 
   /// Makes a `queues::put`, a `topics::publish` or a `tasks::start_run` part of the save, with the
   /// rights of this process. If the recipe refuses it, the save fails. Without a `mount`, it goes
-  /// to the recipe's default mount.
+  /// to the recipe's default mount. The save also fails if no such recipe is at the mount.
   /// @throws std::invalid_argument if a field is set other than the mount, the target, the data or
   /// a run's key.
   template <class Request>

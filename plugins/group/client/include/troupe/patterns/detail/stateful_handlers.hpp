@@ -59,6 +59,7 @@ recipe_write write_of(const Request& request) {
   taken.mount = request.mount;
   recipe_write write;
   write.recipe = request.mount.empty() ? std::string{method.default_mount} : request.mount;
+  write.type = method.component_type;
   if constexpr (method.name == "queues::put") {
     write.target = taken.queue = request.queue;
     write.data = taken.data = request.data;
