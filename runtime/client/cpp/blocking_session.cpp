@@ -105,23 +105,26 @@ const kj::Executor& blocking_session::executor() const {
 session& blocking_session::inner() const { return thread_->session(); }
 
 bool blocking_session::wait_until_connected(milliseconds at_most, std::string* why) {
-  return call([this, at_most, why](session& one) {
-    auto hopeless = when_addresses_are_wrong(one, thread_->timer()).then([why, &one] {
-      if (why) *why = one.last_failure();
-      return false;
-    });
-    return thread_->timer()
-        .timeoutAfter(at_most.count() * kj::MILLISECONDS, one.when_connected())
-        .then([] { return true; },
-              [why, by = &one](kj::Exception&& error) {
-                if (!why) return false;
-                // That it took too long says less than what went wrong meanwhile.
-                *why = by->last_failure();
-                if (why->empty()) *why = error.getDescription().cStr();
-                return false;
-              })
-        .exclusiveJoin(kj::mv(hopeless));
+  return call([this, at_most, why](session&) { return when_connected(at_most, why); });
+}
+
+kj::Promise<bool> blocking_session::when_connected(milliseconds at_most, std::string* why) {
+  auto& one = inner();
+  auto hopeless = when_addresses_are_wrong(one, thread_->timer()).then([why, &one] {
+    if (why) *why = one.last_failure();
+    return false;
   });
+  return thread_->timer()
+      .timeoutAfter(at_most.count() * kj::MILLISECONDS, one.when_connected())
+      .then([] { return true; },
+            [why, by = &one](kj::Exception&& error) {
+              if (!why) return false;
+              // That it took too long says less than what went wrong meanwhile.
+              *why = by->last_failure();
+              if (why->empty()) *why = error.getDescription().cStr();
+              return false;
+            })
+      .exclusiveJoin(kj::mv(hopeless));
 }
 
 answer blocking_session::run(operation what, freshness how_new) {

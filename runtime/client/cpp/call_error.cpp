@@ -84,6 +84,8 @@ constexpr fault_text fault_texts[] = {
     {fault::no_answer, "no_answer",
      "the recipe did not answer; the call may have taken effect, so check the result before you "
      "repeat it"},
+    {fault::cancelled, "cancelled",
+     "the call was stopped; it may have taken effect, so check the result before you repeat it"},
 };
 
 }  // namespace

@@ -26,6 +26,7 @@ caf::behavior client_actor::make_behavior() {
       [this](thread_request<encoded_call>& request) {
         transport_->call(request.id, std::move(request.call));
       },
+      [this](const thread_cancel& request) { transport_->cancel(request.id); },
   });
 }
 

@@ -54,8 +54,8 @@ private:
 };
 
 template <class Reply>
-answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
-                       typename host_request_actor<Reply>::sender send_request) {
+call_result<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
+                            typename host_request_actor<Reply>::sender send_request) {
   std::promise<std::optional<Reply>> waiting;
   auto future = waiting.get_future();
   const bool spawned = deployment.spawn([&](sdk::reactor_unit& unit, sdk::ports&) {
@@ -64,25 +64,24 @@ answer<Reply> ask_host(engine& deployment, const role::recipe::local_host& host,
   });
   auto reply = spawned ? future.get() : std::nullopt;
   if (!reply)
-    return error{std::nullopt,
-                 "the call was not sent, because the recipe's gateway.rpc component or the whole "
-                 "deployment has ended; see the deployment's log for the reason"};
+    return actor_api::session_lost_error(
+        "the call was not sent, because the recipe's gateway.rpc component or the whole "
+        "deployment has ended; see the deployment's log for the reason");
   return *std::move(reply);
 }
 
-error error_of(const sdk::json_error& why) {
-  return {error_code::bad_arguments, why.message, why.code};
-}
-
-error error_of(const call_error& why) {
-  if (why.is(troupe::client::fault::connection_lost)) return {std::nullopt, why.message};
-  return {troupe::client::to_error_code(why.kind), why.message};
+/// Converts a recipe's refusal, or a mistake in the call such as `unknown_field`.
+call_error json_call_error(const sdk::json_error& why) {
+  if (why.from_recipe) return {client::fault::refused, why.code, why.message};
+  auto converted = to_call_error(error_code::bad_arguments, why.message);
+  converted.recipe_code = why.code;
+  return converted;
 }
 
 }  // namespace
 
-answer<std::string> recipe_caller::call(client_core& session, const std::string& component,
-                                        const std::string& method, std::string_view json) {
+call_result<std::string> recipe_caller::call(client_core& session, const std::string& component,
+                                             const std::string& method, std::string_view json) {
   auto results = invoke(session, component, method, json);
   if (results) return results;
   auto why = results.error();
@@ -90,34 +89,33 @@ answer<std::string> recipe_caller::call(client_core& session, const std::string&
   return why;
 }
 
-answer<std::string> recipe_caller::invoke(client_core& session, const std::string& component,
-                                          const std::string& method, std::string_view json) {
+call_result<std::string> recipe_caller::invoke(client_core& session, const std::string& component,
+                                               const std::string& method, std::string_view json) {
   const auto deployment = engine_.lock();
-  if (!deployment) return error{std::nullopt, "the deployment has ended; start it again"};
+  if (!deployment) return actor_api::session_lost_error("the deployment has ended; start it again");
   const auto host = deployment->host_of(component);
-  if (!host) return error{error_code::no_node, host.error().message};
+  if (!host) return to_call_error(error_code::no_node, host.error().message);
   const auto recipe = find(*deployment, *host, component);
   if (!recipe) return recipe.error();
   const auto found = recipe->schema.find(method);
-  if (!found) return error_of(found.error());
+  if (!found) return json_call_error(found.error());
 
   const auto id = session.next_id();
   const auto params = recipe->schema.encode(**found, json, id);
-  if (!params) return error_of(params.error());
+  if (!params) return json_call_error(params.error());
   // The parameters have their id and wait already. The call ends before `info` does.
   const method_info info{method, (*found)->interface_id, (*found)->ordinal, {}, std::nullopt};
   const auto reply =
-      session.call(id, {&info, recipe->mount, milliseconds{params->wait_ms}, params->message});
+      session.call(id, {&info, recipe->mount, milliseconds{params->wait_ms}, params->message}, {});
   if (!reply) return reply.error();
-  if (!*reply) return error_of(reply->error());
-  auto results = recipe->schema.decode(**found, **reply);
-  if (!results) return error_of(results.error());
+  auto results = recipe->schema.decode(**found, *reply);
+  if (!results) return json_call_error(results.error());
   return *std::move(results);
 }
 
-answer<recipe_caller::known_recipe> recipe_caller::find(engine& deployment,
-                                                        const role::recipe::local_host& host,
-                                                        const std::string& component) {
+call_result<recipe_caller::known_recipe> recipe_caller::find(engine& deployment,
+                                                             const role::recipe::local_host& host,
+                                                             const std::string& component) {
   const std::lock_guard guard{mutex_};
   const auto version = deployment.plan_version();
   if (std::exchange(plan_version_, version) != version) known_.clear();
@@ -128,11 +126,11 @@ answer<recipe_caller::known_recipe> recipe_caller::find(engine& deployment,
   for (const auto& one : mounts->all) {
     if (one.component != component || !one.recipe) continue;
     const auto schema = sdk::recipe_schema::load(one.schema, one.interfaces);
-    if (!schema) return error{error_code::unimplemented, schema.error().message};
+    if (!schema) return to_call_error(error_code::unimplemented, schema.error().message);
     return known_.emplace(component, known_recipe{one.mount, *schema}).first->second;
   }
-  return error{error_code::no_node,
-               "the recipe has failed or is not mounted yet; see deployment::status"};
+  return to_call_error(error_code::no_node,
+                       "the recipe has failed or is not mounted yet; see deployment::status");
 }
 
 }  // namespace troupe::embed

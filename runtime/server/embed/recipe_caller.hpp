@@ -9,11 +9,14 @@
 #include <string_view>
 #include <utility>
 
-#include <troupe/embed/client.hpp>
+#include <troupe/client/request.hpp>
 #include <troupe/roles/recipe.hpp>
 #include <troupe/sdk/recipe_schema.hpp>
 
 namespace troupe::embed {
+
+class client_core;
+class engine;
 
 /// Makes the calls of one client, and caches the schemas. Thread-safe.
 class recipe_caller {
@@ -21,8 +24,8 @@ public:
   explicit recipe_caller(std::weak_ptr<engine> deployment) : engine_(std::move(deployment)) {}
 
   /// Waits for the results. Must not run on the deployment's thread.
-  answer<std::string> call(client_core& session, const std::string& component,
-                           const std::string& method, std::string_view json);
+  call_result<std::string> call(client_core& session, const std::string& component,
+                                const std::string& method, std::string_view json);
 
 private:
   struct known_recipe {
@@ -30,10 +33,10 @@ private:
     sdk::recipe_schema schema;
   };
 
-  answer<std::string> invoke(client_core& session, const std::string& component,
-                             const std::string& method, std::string_view json);
-  answer<known_recipe> find(engine& deployment, const role::recipe::local_host& host,
-                            const std::string& component);
+  call_result<std::string> invoke(client_core& session, const std::string& component,
+                                  const std::string& method, std::string_view json);
+  call_result<known_recipe> find(engine& deployment, const role::recipe::local_host& host,
+                                 const std::string& component);
 
   const std::weak_ptr<engine> engine_;
   std::mutex mutex_;

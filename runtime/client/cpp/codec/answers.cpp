@@ -249,6 +249,7 @@ error_code to_error_code(fault what) noexcept {
   case fault::connection_lost:
   case fault::call_again:
   case fault::no_answer:
+  case fault::cancelled:
     return error_code::operation_timeout;
   case fault::limit_exceeded:
     return error_code::limit_exceeded;

@@ -129,7 +129,7 @@ std::string unique_name() {
 call_result<encoded_call> encode(const method_info& method, const std::string& mount,
                                  milliseconds wait, layout size,
                                  kj::FunctionParam<void(builder)> write) {
-  if (mount.empty() && method.default_mount.empty())
+  if (mount.empty() && method.default_mount.empty() && method.component_type.empty())
     return bad_request(method, "the recipe has no default mount; set the request's field `mount`");
   try {
     capnp::MallocMessageBuilder message{first_segment_words};

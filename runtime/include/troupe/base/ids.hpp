@@ -3,8 +3,10 @@
 
 #include <compare>
 #include <cstdint>
+#include <format>
 #include <functional>
 #include <string>
+#include <string_view>
 
 namespace troupe {
 
@@ -82,7 +84,20 @@ struct watcher_id {
   }
 };
 
+/// The base of a `std::formatter` that prints `to_string(value)`, with the specifiers of a string.
+struct to_string_formatter : std::formatter<std::string_view> {
+  template <class Value, class Context>
+  auto format(const Value& value, Context& context) const {
+    return std::formatter<std::string_view>::format(to_string(value), context);
+  }
+};
+
 }  // namespace troupe
+
+template <>
+struct std::formatter<troupe::zxid> : troupe::to_string_formatter {};
+template <>
+struct std::formatter<troupe::session_id> : troupe::to_string_formatter {};
 
 template <>
 struct std::hash<troupe::session_id> {

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <concepts>
+#include <expected>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -47,6 +49,19 @@ public:
     return std::get<1>(state_);
   }
 
+  // NOLINTBEGIN(google-explicit-constructor): A function can return a result as `std::expected`.
+  template <std::constructible_from<const E&> Error>
+  operator std::expected<T, Error>() const& {
+    if (!ok()) return std::expected<T, Error>(std::unexpect, error());
+    return std::expected<T, Error>(std::in_place, value());
+  }
+  template <std::constructible_from<const E&> Error>
+  operator std::expected<T, Error>() && {
+    if (!ok()) return std::expected<T, Error>(std::unexpect, error());
+    return std::expected<T, Error>(std::in_place, std::move(value()));
+  }
+  // NOLINTEND(google-explicit-constructor)
+
 private:
   [[noreturn]] void abort_with_error() const noexcept {
     [[maybe_unused]] const E& held = error();
@@ -63,5 +78,31 @@ private:
 
   std::variant<T, E> state_;
 };
+
+/// A success without a value, which `{}` constructs, or an `E`.
+// NOLINTBEGIN(google-explicit-constructor): It converts as the other results do.
+template <class E>
+class result<void, E> {
+public:
+  result() = default;
+  result(E reason) : error_(std::move(reason)) {}
+
+  [[nodiscard]] bool ok() const noexcept { return !error_.has_value(); }
+  [[nodiscard]] explicit operator bool() const noexcept { return ok(); }
+  [[nodiscard]] const E& error() const {
+    TROUPE_CHECK(error_.has_value(), "error() of a result that is a success");
+    return *error_;
+  }
+
+  template <std::constructible_from<const E&> Error>
+  operator std::expected<void, Error>() const {
+    if (!ok()) return std::expected<void, Error>(std::unexpect, error());
+    return std::expected<void, Error>();
+  }
+
+private:
+  std::optional<E> error_;
+};
+// NOLINTEND(google-explicit-constructor)
 
 }  // namespace troupe

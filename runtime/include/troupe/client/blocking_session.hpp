@@ -25,6 +25,8 @@ public:
 
   /// False if it is not connected so long after the call, or lost: `why` says more.
   bool wait_until_connected(milliseconds at_most, std::string* why = nullptr);
+  /// The same as a promise, for a function that `call` runs.
+  kj::Promise<bool> when_connected(milliseconds at_most, std::string* why);
   answer run(operation what, freshness how_new = {});
   /// Several at once: they travel together, and are done in this order.
   std::vector<answer> run_all(std::vector<operation> all, freshness how_new = {});

@@ -93,6 +93,8 @@ enum class fault : std::uint16_t {
   /// A recipe did not answer within the call's wait plus the session's timeout. The call may or may
   /// not have taken effect.
   no_answer = 1004,
+  /// The call's `std::stop_token` has ended its wait. The call may or may not have taken effect.
+  cancelled = 1005,
 };
 
 /// The nearest of ZooKeeper's codes.

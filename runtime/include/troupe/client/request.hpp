@@ -23,12 +23,14 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <format>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 
 #include <troupe/base/blob.hpp>
+#include <troupe/base/ids.hpp>
 #include <troupe/base/result.hpp>
 #include <troupe/base/time.hpp>
 #include <troupe/client/operations.hpp>
@@ -95,7 +97,7 @@ struct method_info {
 /// encoding of a lock request contains a newly generated owner.
 struct encoded_call {
   const method_info* method = nullptr;  ///< Has static storage duration.
-  std::string mount;                    ///< The request's mount or the default one. Never empty.
+  std::string mount;                    ///< The request's mount, or the default one if any.
   milliseconds wait{0};                 ///< How long the recipe may wait. Negative: no limit.
   /// The parameters as a flat message. Their `CallOptions` have `wait`, `detached`, and no id.
   blob params;
@@ -130,3 +132,6 @@ template <class... Requests>
 struct request_list {};
 
 }  // namespace troupe
+
+template <>
+struct std::formatter<troupe::call_error> : troupe::to_string_formatter {};

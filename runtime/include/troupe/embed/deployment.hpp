@@ -184,7 +184,7 @@ public:
   /// The component with role coordinator, for actors of this process: troupe/roles/coordinator.hpp.
   /// Waits until the components are made, not until they work. Empty when the deployment has ended.
   /// A coordinator that fails is made anew; who monitors it asks here again. For plain threads see
-  /// troupe/embed/client.hpp.
+  /// troupe/client/blocking_client.hpp.
   /// @throws std::invalid_argument when there is none, or several and `name` is empty, or no
   ///         coordinator of this name.
   [[nodiscard]] role::coordinator::actor coordinator(const std::string& name = {}) const;
@@ -201,7 +201,6 @@ public:
   [[nodiscard]] std::future<reload_report> reload(const yaml& edited, bool dry_run = false);
 
 private:
-  friend class client;
   friend class troupe::endpoint;
   std::shared_ptr<engine> engine_;
 };

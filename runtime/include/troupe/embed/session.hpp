@@ -11,7 +11,6 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,50 +23,12 @@
 #include <caf/error.hpp>
 #include <caf/fwd.hpp>
 
+#include <troupe/client/endpoint.hpp>
 #include <troupe/client/settings.hpp>
 #include <troupe/client/znodes.hpp>
 #include <troupe/embed/request_types.hpp>
 
 namespace troupe {
-
-namespace embed {
-class deployment;
-class engine;
-}  // namespace embed
-
-/// The servers that a session uses. A copyable value, so it can be an argument of `spawn`.
-class endpoint {
-public:
-  /// A deployment in this process. Sessions use no socket. The endpoint may outlive the deployment.
-  /// @param caller the sessions' identities for ACLs, which the deployment does not verify.
-  /// Without them, the sessions have every grant, and ACLs treat them as anonymous.
-  /// @param coordinator the name of a `gateway.local`; needed only if there are several.
-  endpoint(const embed::deployment& deployment, identities caller = nullptr,
-           std::string coordinator = {});
-  /// Remote servers, with credentials and TLS.
-  endpoint(client::settings settings) : target_(std::move(settings)) {}
-  /// Remote servers, as "host:port" of their native ports.
-  endpoint(std::vector<std::string> servers) : endpoint(client::settings{std::move(servers)}) {}
-  endpoint(std::initializer_list<std::string> servers)
-      : endpoint(std::vector<std::string>{servers}) {}
-
-  /// Whether the embedded deployment has ended, so that no session can open. False if remote.
-  [[nodiscard]] bool has_ended() const;
-  /// Why the embedded deployment has failed. Empty if it runs, has stopped cleanly, or is remote.
-  [[nodiscard]] std::optional<std::string> failure_reason() const;
-
-private:
-  friend caf::actor spawn_session(caf::abstract_actor*, const endpoint&,
-                                  std::optional<milliseconds>);
-  struct deployment_end;
-  struct embedded {
-    std::weak_ptr<embed::engine> engine;
-    identities caller;
-    std::string coordinator;
-    std::shared_ptr<const deployment_end> end;  ///< Outlives the engine.
-  };
-  std::variant<embedded, client::settings> target_;
-};
 
 /// Starts a session and returns its actor. Requests wait until the session is open.
 ///

@@ -8,6 +8,7 @@
 #include <troupe/embed/deployment.hpp>
 #include <troupe/embed/session.hpp>
 
+#include "runtime/server/embed/embedded_transport.hpp"
 #include "runtime/server/embed/engine.hpp"
 #include "runtime/server/embed/session/local_transport.hpp"
 #include "runtime/server/embed/session/remote_thread.hpp"
@@ -58,34 +59,30 @@ caf::actor spawn_lost_session(const caf::actor& owner) {
 
 }  // namespace
 
-struct endpoint::deployment_end {
-  std::shared_future<embed::outcome> outcome;
-};
-
 endpoint::endpoint(const embed::deployment& deployment, identities caller, std::string coordinator)
-    : target_(embedded{deployment.engine_, std::move(caller), std::move(coordinator),
-                       std::make_shared<deployment_end>(deployment_end{deployment.ended()})}) {}
-
-bool endpoint::has_ended() const {
-  const auto* const local = std::get_if<embedded>(&target_);
-  return local && local->end->outcome.wait_for(nanoseconds{0}) == std::future_status::ready;
-}
-
-std::optional<std::string> endpoint::failure_reason() const {
-  if (!has_ended()) return std::nullopt;
-  const auto& outcome = std::get<embedded>(target_).end->outcome.get();
-  return outcome.clean ? std::nullopt : std::optional{outcome.reason};
-}
+    : target_(
+          embedded{.engine = deployment.engine_,
+                   .caller = std::move(caller),
+                   .coordinator = std::move(coordinator),
+                   .has_ended =
+                       [end = deployment.ended()] {
+                         return end.wait_for(nanoseconds{0}) == std::future_status::ready;
+                       },
+                   .failure_reason = [end = deployment.ended()]() -> std::optional<std::string> {
+                     if (end.get().clean) return std::nullopt;
+                     return end.get().reason;
+                   },
+                   .open = &embed::open_embedded_transport}) {}
 
 caf::actor spawn_session(caf::abstract_actor* owner, const endpoint& servers,
                          std::optional<milliseconds> timeout) {
   const auto owner_handle = caf::actor_cast<caf::actor>(owner);
-  if (const auto* const remote = std::get_if<client::settings>(&servers.target_)) {
+  if (const auto* const remote = servers.remote()) {
     auto settings = *remote;
     settings.session_timeout = timeout.value_or(settings.session_timeout);
     return caf::actor_cast<caf::actor>(spawn_remote_session(owner_handle, std::move(settings)));
   }
-  const auto& local = std::get<endpoint::embedded>(servers.target_);
+  const auto& local = *servers.local();
   const auto engine = local.engine.lock();
   const auto session = spawn_local_session(
       owner_handle,
