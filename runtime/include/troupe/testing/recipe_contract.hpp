@@ -81,6 +81,8 @@ struct recipe_contract {
   std::vector<setup_call> setup = {};
   /// Messages that the recipe accepts after the samples; at least one if it has `on_message`.
   std::vector<sample_message> messages = {};
+  /// Methods whose new calls may overtake the waiting ones, as with `wake::one_per_child`.
+  std::vector<std::string> may_overtake = {};
 };
 
 /// Runs the samples on three simulated servers, once or more for each check. Returns one line for
