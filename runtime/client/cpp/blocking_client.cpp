@@ -15,4 +15,13 @@ client::blocking_session& blocking_client::session() {
                          "server's native port for streams and mirrors"};
 }
 
+std::shared_ptr<void>
+blocking_client::attachment(const std::string& key,
+                            const std::function<std::shared_ptr<void>()>& make) const {
+  const std::lock_guard guard{attachments_mutex_};
+  auto& attached = attachments_[key];
+  if (!attached) attached = make();
+  return attached;
+}
+
 }  // namespace troupe

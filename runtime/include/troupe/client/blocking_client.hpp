@@ -3,7 +3,10 @@
 #pragma once
 
 #include <concepts>
+#include <functional>
+#include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <string>
@@ -76,9 +79,16 @@ public:
   /// @throws std::logic_error with an embedded server, which has no native protocol.
   [[nodiscard]] client::blocking_session& session();
 
+  /// For Troupe's libraries, whose handles share their state per client. The first call with `key`
+  /// runs `make`, and the client keeps the result until its end.
+  [[nodiscard]] std::shared_ptr<void>
+  attachment(const std::string& key, const std::function<std::shared_ptr<void>()>& make) const;
+
 private:
   const endpoint servers_;
   const std::shared_ptr<client::blocking_transport> transport_;
+  mutable std::mutex attachments_mutex_;
+  mutable std::map<std::string, std::shared_ptr<void>> attachments_;
 };
 
 }  // namespace troupe
