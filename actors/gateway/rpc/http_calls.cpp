@@ -1,6 +1,5 @@
 #include "actors/gateway/rpc/http_calls.hpp"
 
-#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
@@ -75,8 +74,6 @@ void start_call(call_router& router, role::api::request& request, identities cal
     refusal.about = {call.mount, most_recipe_bytes, call.params.size()};
     return sink->answered(std::move(refusal), 0);
   }
-  // The stamp 0 would mean the current time.
-  if (arrival != 0) arrival -= std::min(arrival - 1, std::uint64_t{call.waited_ms} * 1'000);
   role::recipe::call attempt{.from = {},
                              .interface_id = call.interface_id,
                              .method = call.method,

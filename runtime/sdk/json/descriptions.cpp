@@ -120,11 +120,6 @@ public:
       headers.push_back(header_parameter(
           "Troupe-Task", "The scheduler's task that makes the call, as JOB.RUN.TASK.", false));
     }
-    if (shape.has_wait) {
-      headers.push_back(header_parameter(
-          "Troupe-Waited-Ms", "The wait of earlier calls, whose place in line this call takes.",
-          false));
-    }
 
     document operation;
     operation["operationId"] = component_ + "_" + method.name;

@@ -172,27 +172,6 @@ class Recipes(ApiCase):
                 call("nack", receipt=message["receipt"], **(delay if last else {"delay_ms": 0}))
             self.assertEqual(call("stats")["delayed"], int(waits), delay)
 
-    def test_a_repeated_take_keeps_its_place_in_line(self):
-        def waiting():
-            components = self.api.page("/status").json["components"]
-            return int(next(one["facts"]["api_waiting"] for one in components
-                            if one["name"] == "http"))
-
-        def start_take(count, headers):
-            call = self.api.start("POST", "/recipes/queues/take",
-                                  {"queue": "line", "wait_ms": 25_000}, headers)
-            self.addCleanup(call.close)
-            wait_until(lambda: waiting() == count, "the take to wait")
-            return call
-
-        wait_until(lambda: waiting() == 0, "the end of earlier calls")
-        later = start_take(1, {})
-        earlier = start_take(2, {"Troupe-Waited-Ms": "300000"})
-        for call, data in ((earlier, "a"), (later, "b")):
-            self.api.call("queues", "put", queue="line", data=data).ok()
-            self.assertEqual([each["data"] for each in Api.finish(call).ok().json["messages"]],
-                             [data])
-
     def test_acls_apply_to_calls(self):
         ann = self.api.as_user("ann:secret")
         ann.txn({"op": "create", "path": "/troupe", "if_absent": True},
@@ -260,7 +239,7 @@ class Recipes(ApiCase):
                           "/v1/users/{user}/tokens", "/v1/tokens/{token}", "/v1/roles",
                           "/v1/roles/{role}", "/v1/roles/{role}/grant", "/v1/roles/{role}/revoke"})
         self.assertLess(calls, set(document["paths"]))
-        for call, header in (("tasks/start_run", "Troupe-Task"), ("tasks/poll", "Troupe-Waited-Ms"),
+        for call, header in (("tasks/start_run", "Troupe-Task"),
                              ("locks/acquire", "Troupe-Recipe-Type")):
             parameters = document["paths"][f"/v1/recipes/{call}"]["post"]["parameters"]
             self.assertIn(header, [each["name"] for each in parameters])

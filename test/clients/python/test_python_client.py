@@ -143,18 +143,11 @@ class PythonClient(PythonCase):
         client.close()
         expect("DELETE sessions")
 
-    def test_a_waiting_take_keeps_its_place_in_line(self):
+    def test_a_waiting_take_is_one_call(self):
         proxy = self.proxy()
         queue, proxy.requests = self.connect(proxy.url).queue("line"), []
         self.assertIsNone(queue.take(wait=1.5))
         self.assertEqual(b"".join(proxy.requests).count(b"/take "), 1)
-        self.assertNotIn(b"Troupe-Waited-Ms", b"".join(proxy.requests))
-        with mock.patch.object(troupe._core.queues, "MAX_WAIT_MS", 10):
-            taker = Worker(lambda: queue.take(wait=None))
-            wait_until(lambda: b"Troupe-Waited-Ms" in b"".join(proxy.requests), "a second call",
-                       DEADLINE_S)
-            self.client.queue("line").put("a")
-            self.assertEqual(taker.finish().data, b"a")
 
     def test_a_pick_reads_no_instance_until_the_list_changes(self):
         class Counted(troupe.Instance):

@@ -41,14 +41,6 @@ std::string_view calling_job(const api_request& request) {
   return task.substr(0, task.find('.'));
 }
 
-/// Returns the value of Troupe-Waited-Ms, which saturates after 49 days.
-std::uint32_t earlier_wait_ms(const api_request& request) {
-  if (!request.headers.waited_ms) return 0;
-  const auto waited = parse_number<std::uint64_t>(*request.headers.waited_ms);
-  if (!waited) throw bad_request("Troupe-Waited-Ms must be a whole number of milliseconds");
-  return static_cast<std::uint32_t>(std::min<std::uint64_t>(*waited, UINT32_MAX));
-}
-
 api_error mapping_error(const sdk::json_error& cause) {
   api_error error{400, cause.code, cause.message, {}, cause.limit, cause.size, cause.field};
   if (cause.from_recipe) {
@@ -227,8 +219,7 @@ api_plan recipe_catalog::plan_call(const api_request& request, std::uint64_t ran
                                 method.has_options || recipe.uses_retry_store ? request_id : 0,
                                 temporary_session,
                                 recipe.uses_retry_store ? std::optional{scope} : std::nullopt,
-                                is_repeated,
-                                recipe.uses_retry_store ? earlier_wait_ms(request) : 0},
+                                is_repeated},
                 [owner = found->second, &schema, &method](const role::api::reply& reply) {
                   api_response response;
                   response.source = std::get<blob>(reply.value);

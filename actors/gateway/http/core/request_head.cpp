@@ -21,7 +21,6 @@ constexpr std::pair<std::string_view, std::optional<std::string> api_headers::*>
     {"troupe-retry", &api_headers::retry},
     {"troupe-task", &api_headers::task},
     {"troupe-recipe-type", &api_headers::recipe_type},
-    {"troupe-waited-ms", &api_headers::waited_ms},
     {"if-match", &api_headers::if_match},
     {"if-none-match", &api_headers::if_none_match},
     {"content-range", &api_headers::content_range},

@@ -13,7 +13,7 @@ namespace troupe::http {
 struct api_headers {
   std::optional<std::string> host, origin, content_type, authorization, session, idempotency_key,
       if_match, if_none_match, last_event_id, accept, requested_with, user_agent, content_range,
-      retry, last_zxid, task, recipe_type, waited_ms;
+      retry, last_zxid, task, recipe_type;
 
   bool operator==(const api_headers&) const = default;
 };

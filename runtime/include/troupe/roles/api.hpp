@@ -79,8 +79,6 @@ struct call {
   bool temporary_session = false;
   std::optional<retry_scope> scope = {};  ///< As in `recipe::call`.
   bool is_repeated = false;               ///< As in `recipe::call`.
-  /// The client has waited this long in earlier calls, so the call takes their place in a line.
-  std::uint32_t waited_ms = 0;
 };
 /// Gives the mounted recipes.
 struct list_mounts {};

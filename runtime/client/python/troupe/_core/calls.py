@@ -26,10 +26,10 @@ class Calls:
         return await self.in_session(await self._session(), method, parameters)
 
     async def in_session(self, session: Session, method: str, parameters: Json,
-                         key: str | None = None, waited_ms: int = 0) -> Json:
+                         key: str | None = None) -> Json:
         """Raises SessionExpired once this session is lost. The default `key` is a new one."""
-        return (await session._call(self._component, method, self._subject | parameters, key,
-                                    waited_ms)).json()
+        response = await session._call(self._component, method, self._subject | parameters, key)
+        return response.json()
 
     async def repeat(self, session: Session, method: str, parameters: Json, key: str) -> Json:
         """Like `in_session`, for a call whose earlier attempts may still arrive."""

@@ -2,7 +2,6 @@
 
 import contextlib
 import dataclasses
-import time
 from collections.abc import Callable, Iterable
 
 from .._errors import Error, OutcomeUnknown
@@ -123,7 +122,6 @@ class Queue:
         check_visibility(visibility)
         request = {"max": count, "visibility_ms": milliseconds(visibility),
                    "release_with_session": release_with_session}
-        began, waited_ms = time.monotonic(), 0
         for wait_ms in polls(wait, MAX_WAIT_MS / 1000):
             session, key = await self._sessions.shared(), unique_key()
             terms = (self._component, self.name, session, visibility, release_with_session)
@@ -132,13 +130,12 @@ class Queue:
                 return [entry.message for entry in left]
             try:
                 results = await self._call.in_session(
-                    session, "take", request | {"wait_ms": wait_ms}, key, waited_ms)
+                    session, "take", request | {"wait_ms": wait_ms}, key)
             except self._port.cancelled_errors:
                 await self._port.clean_up(self._recover(session, request, key, terms))
                 raise
             if results["messages"]:
                 return [Message(self._call, fields) for fields in results["messages"]]
-            waited_ms = milliseconds(time.monotonic() - began)
         return []
 
     async def _recover(self, session: Session, request: Json, key: str,

@@ -130,11 +130,8 @@ class Session:
         return await self._call(component, method, parameters, None)
 
     async def _call(self, component: Component, method: str, parameters: Json,
-                    key: str | None, waited_ms: int = 0) -> Response:
-        """With `waited_ms`, the call keeps the place in line of one that began so long ago."""
+                    key: str | None) -> Response:
         request = call_request(component, method, parameters)
-        if waited_ms:
-            request.headers["Troupe-Waited-Ms"] = str(waited_ms)
         # Rarer keepalives would notice a silent member later than short polls do.
         if self.timeout <= self._transport.timeout:
             request = prolonged(request, self._transport.disturbed_at)
