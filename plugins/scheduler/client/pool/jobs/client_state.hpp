@@ -1,4 +1,4 @@
-/// What the handles of one `job_client` share.
+/// What the handles of one client and one scheduler share.
 #pragma once
 
 #include <algorithm>
@@ -39,8 +39,8 @@ inline call_deadline deadline_after(milliseconds timeout) {
 }
 
 struct job_client_state {
-  job_client_state(client::settings settings, std::string mount)
-      : session(std::move(settings), std::move(mount)) {}
+  job_client_state(endpoint servers, std::string mount)
+      : session(std::move(servers), std::move(mount)) {}
 
   renewed_session session;
   run_monitor monitor{session, random_name()};

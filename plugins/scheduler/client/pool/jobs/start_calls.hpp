@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <utility>
@@ -48,16 +49,16 @@ struct start_outcome {
 /// safe, also in a new session, and the request ids tell the server that it is the same start.
 template <class Request>
 start_outcome<Request> send_start(job_client_state& state, const Request& request,
-                                  call_deadline deadline) {
+                                  const call_limit& limit) {
   auto& session = state.session;
+  const auto& deadline = limit.deadline;
   auto attempt = [&, start = state.next_start++, count = std::uint64_t{0}]() mutable {
-    return session.call(request, deadline, scheduler::portable_request_id(start, count++));
+    return session.call(request, limit, scheduler::portable_request_id(start, count++));
   };
-  if (auto unsent = session.connect(deadline))
-    return {.reply = *std::move(unsent), .is_sent = false};
+  if (auto unsent = session.connect(limit)) return {.reply = *std::move(unsent), .is_sent = false};
   auto reply = attempt();
   if (reply || !is_in_doubt(reply.error())) return {.reply = std::move(reply)};
-  if (!session.is_outage(reply.error()))  // The client is closed.
+  if (!session.is_outage(reply.error()))  // The call was stopped, or the deployment has ended.
     return {.reply = std::move(reply), .is_in_doubt = true};
   if (!deadline) reply = attempt();
   while (deadline && !reply && session.is_outage(reply.error()) &&
@@ -66,6 +67,8 @@ start_outcome<Request> send_start(job_client_state& state, const Request& reques
     reply = attempt();
   }
   if (reply) return {.reply = std::move(reply)};
+  if (reply.error().is(client::fault::cancelled))
+    return {.reply = std::move(reply), .is_in_doubt = true};
   return {.reply = error_of(client::fault::connection_lost, to_string(reply.error())),
           .is_in_doubt = true};
 }
@@ -76,7 +79,7 @@ struct single_start {
 };
 
 /// Starts `run` with valid options, and explains an error.
-single_start start_one(job_client_state& state, const run_handle& run,
-                       const start_options& options);
+single_start start_one(job_client_state& state, const run_handle& run, const start_options& options,
+                       const std::stop_token& stop);
 
 }  // namespace troupe::tasks::detail

@@ -35,8 +35,8 @@ std::optional<std::string> invalid_input(const start_options& input) {
 class bulk_start {
 public:
   bulk_start(detail::job_client_state& state, const std::vector<start_options>& inputs,
-             const std::vector<run_handle>& runs)
-      : state_(state), inputs_(inputs), runs_(runs) {}
+             const std::vector<run_handle>& runs, std::stop_token stop)
+      : state_(state), inputs_(inputs), runs_(runs), stop_(std::move(stop)) {}
 
   std::optional<call_error> send() {
     while (next() < inputs_.size()) {
@@ -81,7 +81,8 @@ private:
   std::optional<call_error> start_list(const start_runs& request) {
     const auto timeout = inputs_[next()].timeout.value_or(wait_forever);
     const auto sent_at = detail::wait_clock::now();
-    const auto outcome = detail::send_start(state_, request, detail::deadline_after(timeout));
+    const auto outcome =
+        detail::send_start(state_, request, {stop_, detail::deadline_after(timeout)});
     const auto sent = request.runs.size();
     if (outcome.is_in_doubt) doubt_end_ = next() + sent;
     if (outcome.is_in_doubt || !outcome.is_sent) return outcome.reply.error();
@@ -103,7 +104,7 @@ private:
   }
 
   std::optional<call_error> start_next() {
-    const auto outcome = detail::start_one(state_, runs_[next()], inputs_[next()]);
+    const auto outcome = detail::start_one(state_, runs_[next()], inputs_[next()], stop_);
     if (outcome.is_in_doubt) doubt_end_ = next() + 1;
     if (!outcome.is_new) return outcome.is_new.error();
     are_new_.push_back(*outcome.is_new);
@@ -113,6 +114,7 @@ private:
   detail::job_client_state& state_;
   const std::vector<start_options>& inputs_;
   const std::vector<run_handle>& runs_;
+  const std::stop_token stop_;
   std::vector<bool> are_new_;
   std::size_t doubt_end_ = 0;
   std::size_t call_runs_ = max_call_runs;  ///< The size of the next call.
@@ -122,10 +124,11 @@ private:
 
 }  // namespace
 
-troupe::result<std::vector<run_handle>, start_many_error>
-job_handle::start_many(const std::vector<start_options>& inputs) const {
+troupe::result<run_list, start_many_error>
+job_handle::start_many(const std::vector<start_options>& inputs,
+                       const std::stop_token& stop) const {
   const auto random_prefix = detail::random_name() + "-";  // A random number is slow to draw.
-  std::vector<run_handle> runs;
+  run_list runs;
   runs.reserve(inputs.size());
   for (const auto& input : inputs) {
     const auto index = std::to_string(runs.size());
@@ -136,7 +139,7 @@ job_handle::start_many(const std::vector<start_options>& inputs) const {
     }
     runs.push_back(run(input.key.empty() ? random_prefix + index : input.key));
   }
-  bulk_start bulk{*client_, inputs, runs};
+  bulk_start bulk{*client_, inputs, runs, stop};
   auto cause = bulk.send();
   const auto started = bulk.are_new().size();
   for (std::size_t index = 0; index < started; ++index)

@@ -1,19 +1,22 @@
 /// Handles for the scheduler's jobs and runs (docs/recipes/submitting-work.md). Link
 /// `Troupe::job_client`. Handles are cheap to copy, threads may share them, and their calls block.
+/// A `stop` ends a call with `fault::cancelled`, and does not stop a run.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
+#include <format>
 #include <map>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include <troupe/client/blocking_client.hpp>
 #include <troupe/client/request.hpp>
-#include <troupe/client/settings.hpp>
 #include <troupe/client/task_context.hpp>
 #include <troupe/recipes/scheduler.hpp>
 
@@ -103,29 +106,33 @@ public:
   /// Whether the `start` that returned this handle has created the run.
   [[nodiscard]] bool is_new() const noexcept { return is_new_; }
   /// Reads the run's current state, without waiting for its end.
-  [[nodiscard]] call_result<run_status> status() const;
+  [[nodiscard]] call_result<run_status> status(const std::stop_token& stop = {}) const;
 
   /// Waits for the run's end, also through outages. The result is never `state::active`.
-  [[nodiscard]] call_result<state> wait(milliseconds timeout = wait_forever) const;
+  [[nodiscard]] call_result<state> wait(milliseconds timeout = wait_forever,
+                                        const std::stop_token& stop = {}) const;
   /// The same in the handler of a pool's task; see `result_options::caller`.
   [[nodiscard]] call_result<state> wait(milliseconds timeout, const task_context& caller) const;
   /// Waits as `wait` does, and returns a task's result. A failed or cancelled run gives an error,
   /// unless the named task has succeeded. A cut or masked result gives `fault::incomplete_result`.
-  [[nodiscard]] call_result<std::string> result(const result_options& options = {}) const;
+  [[nodiscard]] call_result<std::string> result(const result_options& options = {},
+                                                const std::stop_token& stop = {}) const;
   /// Like `result`, but returns one result for each item of a fanned-out task, in order. An item
   /// that was skipped or marked as succeeded has an empty result.
   [[nodiscard]] call_result<std::vector<std::string>>
-  results(const result_options& options = {}) const;
+  results(const result_options& options = {}, const std::stop_token& stop = {}) const;
   /// Cancels the run, unless it has ended. `wait` returns once its tasks have stopped.
-  [[nodiscard]] std::optional<call_error> cancel() const;
+  [[nodiscard]] call_result<void> request_cancel(const std::stop_token& stop = {}) const;
   /// Gives a run that waits or executes another priority, from 0 to 9, highest first. A waiting run
   /// keeps its age. A run that has ended gives `fault::no_node`.
-  [[nodiscard]] std::optional<call_error> set_priority(std::int32_t priority) const;
+  [[nodiscard]] call_result<void> change_priority(std::int32_t priority,
+                                                  const std::stop_token& stop = {}) const;
   /// Deletes the run with its results, and stops its tasks. Its key can then start a run.
-  [[nodiscard]] std::optional<call_error> remove() const;
+  [[nodiscard]] call_result<void> erase(const std::stop_token& stop = {}) const;
 
 private:
   friend class job_handle;
+  friend struct run_list;
   run_handle(std::shared_ptr<detail::job_client_state> client, std::string job_name,
              std::string run_key)
       : client_(std::move(client)), job_(std::move(job_name)), key_(std::move(run_key)) {}
@@ -135,50 +142,48 @@ private:
   bool is_new_ = false;
 };
 
+/// The runs of `job_handle::start_many`, or any other runs.
+struct run_list : std::vector<run_handle> {
+  /// Waits for all runs, and returns what `run_handle::result` would return for each, in order.
+  /// One call reads up to 250 results. The runs share the timeout.
+  [[nodiscard]] std::vector<call_result<std::string>>
+  results(const result_options& options = {}, const std::stop_token& stop = {}) const;
+};
+
 /// The error of `job_handle::start_many`.
 struct start_many_error : call_error {
   std::vector<run_handle> started = {};   ///< The runs of the first inputs, which have started.
   std::vector<run_handle> in_doubt = {};  ///< The runs of the next inputs, which may have started.
 };
 
+/// The handles that come from one client share a session of their own, and replace it when it is
+/// lost. So they keep working when the client is lost, closed or destroyed.
 class job_handle {
 public:
+  /// Sends no request. Without `mount`, the first call finds the scheduler.
+  job_handle(const blocking_client& origin, std::string name, const std::string& mount = {});
+
   /// Defines the job with the one task `main`, and returns this handle. It is safe to repeat, and
   /// replaces only a definition that `define` has made.
-  [[nodiscard]] call_result<job_handle> define(const define_options& options = {}) const;
+  [[nodiscard]] call_result<job_handle> define(const define_options& options = {},
+                                               const std::stop_token& stop = {}) const;
   /// After `fault::connection_lost` the run may have started, unless the message says that the
   /// request was not sent; start it again with the same key.
-  [[nodiscard]] call_result<run_handle> start(const start_options& options = {}) const;
+  [[nodiscard]] call_result<run_handle> start(const start_options& options = {},
+                                              const std::stop_token& stop = {}) const;
   /// Starts a run for each input as `start` does, but in few calls. It keeps their order. An
   /// invalid input starts no run. Each call has the `timeout` of its first input.
-  [[nodiscard]] troupe::result<std::vector<run_handle>, start_many_error>
-  start_many(const std::vector<start_options>& inputs) const;
+  [[nodiscard]] troupe::result<run_list, start_many_error>
+  start_many(const std::vector<start_options>& inputs, const std::stop_token& stop = {}) const;
   /// Returns the handle of the run that was started with `key`. Sends no request.
   [[nodiscard]] run_handle run(std::string key) const { return {client_, name_, std::move(key)}; }
 
 private:
-  friend class job_client;
-  job_handle(std::shared_ptr<detail::job_client_state> client, std::string name)
-      : client_(std::move(client)), name_(std::move(name)) {}
-
   std::shared_ptr<detail::job_client_state> client_;
   std::string name_;
 };
 
-/// A connection to one scheduler. Unlike a `blocking_client`, it replaces a lost session. It stays
-/// open until `close`, or until it and all its handles are destroyed.
-class job_client {
-public:
-  /// Without `mount`, the client finds the scheduler.
-  explicit job_client(client::settings settings, std::string mount = {});
-
-  /// Sends no request.
-  [[nodiscard]] job_handle job(std::string name) const { return {state_, std::move(name)}; }
-  /// Makes current and later calls fail with `fault::session_lost`. The runs continue.
-  void close();
-
-private:
-  std::shared_ptr<detail::job_client_state> state_;
-};
-
 }  // namespace troupe::tasks
+
+template <>
+struct std::formatter<troupe::tasks::start_many_error> : troupe::to_string_formatter {};
