@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	maxSharedReports     = 256
+	maxSharedReports     = 64      // A reply has room for the next tasks of about this many.
 	maxSharedOutputBytes = 4 << 10 // A larger report has a call of its own.
 )
 

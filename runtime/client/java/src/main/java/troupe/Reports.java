@@ -12,7 +12,7 @@ import troupe.api.Tasks.ReportState;
 
 /** Sends a worker's reports. Those that arrive during a call share the next one. */
 final class Reports {
-  private static final int MAX_SHARED_REPORTS = 256;
+  private static final int MAX_SHARED_REPORTS = 64; // A reply has room for so many next tasks.
   private static final int MAX_SHARED_OUTPUT_BYTES = 4 << 10; // A larger report has its own call.
 
   private final Worker worker;
