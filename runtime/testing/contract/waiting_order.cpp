@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <stdexcept>
+#include <utility>
 
 #include <troupe/base/text.hpp>
 
@@ -69,6 +70,22 @@ public:
     return counts;
   }
 
+  /// Plays the same samples. Wherever `expected` rises, new calls arrive while the sample commits.
+  void serve_with_newcomers(std::size_t index, const served_counts& expected) {
+    const auto& waiting = samples_[index];
+    std::size_t before = 0;
+    for (const auto wanted : expected) {
+      const auto& sample = samples_[++index];
+      play(sample, std::exchange(before, wanted) < wanted ? &waiting : nullptr);
+      eventually([&] { return served() >= wanted; });
+      if (!eventually([this] { return !is_overtaken(); }))
+        throw std::runtime_error{
+            formatted("after {}, a new call has succeeded while an earlier one still waits; check "
+                      "`has_earlier_waiter` in the handler, or list the method in `may_overtake`",
+                      sample.method)};
+    }
+  }
+
 private:
   using attempt = abandoning_client::attempt;
 
@@ -76,6 +93,7 @@ private:
   static constexpr std::int64_t line_wait_ms = 120'000, sample_wait_ms = 20;
   /// A call reaches the leader well within this time.
   static constexpr milliseconds arrival_gap{30};
+  static constexpr std::size_t max_newcomers = 12;
 
   static bool has_ended(const attempt& call) { return call->reply().has_value(); }
   static bool has_succeeded(const attempt& call) {
@@ -88,13 +106,40 @@ private:
   [[nodiscard]] bool is_in_order() const {
     return std::none_of(std::ranges::find_if_not(line_, has_ended), line_.end(), has_succeeded);
   }
+  [[nodiscard]] bool is_overtaken() const {
+    return !std::ranges::all_of(line_, has_ended) && std::ranges::any_of(newcomers_, has_succeeded);
+  }
   /// The limit covers the slowest sync of the simulated disks several times.
   bool eventually(const std::function<bool()>& holds) {
     return world_.ensemble().run_until(holds, std::chrono::seconds{2});
   }
 
+  /// Sends `call` to the leader, and then calls of `newcomer` with growing gaps until it has ended.
+  /// Some of them run after its handler and before its commit has woken a waiting call.
+  attempt send_before_newcomers(const contract_call& call, const sample_call& newcomer) {
+    auto& ensemble = world_.ensemble();
+    const auto leader = ensemble.leader().value();
+    auto first = client_->connect("client", leader);
+    std::vector<attempt> followers(max_newcomers);
+    for (auto& connection : followers)
+      connection = client_->connect("client", leader);
+    ensemble.run_for(arrival_gap);
+    first->send(call);
+    nanoseconds gap = std::chrono::microseconds{100};
+    for (auto& connection : followers) {
+      ensemble.run_for(gap);
+      if (has_ended(first)) break;
+      auto late = world_.resolve(newcomer);
+      late.wait_ms = line_wait_ms;
+      connection->send(late);
+      newcomers_.push_back(std::move(connection));
+      gap += gap / 2;
+    }
+    return first;
+  }
+
   /// A sample may fail: the waiting calls take part, and no port gives the owner's identity.
-  bool play(const sample_call& sample) {
+  bool play(const sample_call& sample, const sample_call* newcomer = nullptr) {
     if (sample.prepare) sample.prepare(world_.admin().client());
     contract_call call;
     try {
@@ -104,8 +149,9 @@ private:
     }
     const bool waits = sample.effect == call_effect::waits;
     if (waits) call.wait_ms = sample_wait_ms;
-    const auto connection = client_->connect("client", 1);
-    connection->send(call);
+    const auto connection = newcomer != nullptr ? send_before_newcomers(call, *newcomer)
+                                                : client_->connect("client", 1);
+    if (newcomer == nullptr) connection->send(call);
     if (!world_.ensemble().run_until([&] { return has_ended(connection); }))
       throw std::runtime_error{formatted("the sample of {} gets no answer", sample.method)};
     if (!waits && has_succeeded(connection)) world_.keep_results(call, *connection->reply());
@@ -117,6 +163,7 @@ private:
   contract_world world_;
   const std::unique_ptr<port_client> client_;
   std::vector<attempt> line_;  ///< In the order of their arrival.
+  std::vector<attempt> newcomers_;
 };
 
 }  // namespace
@@ -137,6 +184,10 @@ std::vector<std::string> waiting_order_violations(const recipe_contract& contrac
       check = "departed caller";
       if (line_run run{contract, schema, seed + index}; run.line_up(index, true))
         run.serve(index, counts);
+      if (std::ranges::contains(contract.may_overtake, sample.method)) continue;
+      check = "newcomer";
+      if (line_run run{contract, schema, seed + index}; run.line_up(index, false))
+        run.serve_with_newcomers(index, counts);
     } catch (const std::exception& error) {
       violations.push_back(formatted("{}: {}: {}", check, sample.method, error.what()));
     }

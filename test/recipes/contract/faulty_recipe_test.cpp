@@ -187,7 +187,8 @@ std::string faults_found(std::vector<sample_call> samples, Arguments... argument
   const recipe_contract contract{.add_types = add_type,
                                  .mount = "/faulty",
                                  .component = "type: recipe.faulty",
-                                 .samples = std::move(samples)};
+                                 .samples = std::move(samples),
+                                 .may_overtake = {"remove"}};
   std::string lines;
   for (const auto& violation : contract_violations(contract))
     lines += violation + "\n";

@@ -168,6 +168,7 @@ TEST_CASE("recipe.queue") {
   };
   contract.garbage = {"garbage", "jobs/queue-x"};
   contract.messages = {{"jobs", "e"}};
+  contract.may_overtake = {"take"};
   require_contract(contract);
 }
 
@@ -212,6 +213,7 @@ TEST_CASE("recipe.topic") {
   contract.tokens = {"join/token"};
   contract.messages = {{"news", "b"}};
   contract.garbage_cleanup = {{"delete", frees, R"({"topic": "bad"})"}};
+  contract.may_overtake = {"join", "fetch"};
   require_contract(contract);
 }
 
@@ -350,6 +352,7 @@ TEST_CASE("recipe.group") {
   contract.garbage_cleanup = {{"delete", frees, R"({"group": "bad"})"}};
   contract.session_scoped = {"release", "leave", "mark_leaving", "report"};
   contract.tokens = {"join/incarnation", "assignment/owned/0/token", "save_state/version"};
+  contract.may_overtake = {"join"};
   require_contract(contract);
 }
 

@@ -332,6 +332,9 @@ TEST_CASE("the contract finds a line that is out of order, or keeps a caller", "
   CHECK(found_with(planted_bug::stored_line) ==
         lines{"departed caller: buy: after supply, 0 calls have succeeded instead of 1, so a "
               "caller that has left takes something or blocks the line"});
+  const auto overtaken = found_with(planted_bug::ignores_line);
+  REQUIRE(overtaken.size() == 1);
+  CHECK_THAT(overtaken[0], Catch::StartsWith("newcomer: buy: after supply, a new call has"));
 }
 
 }  // namespace tickets
