@@ -103,7 +103,14 @@ private:
       return;
     }
     if (!expect_shape(node->value, shape::mapping, "node", errors_)) return;
-    refuse_unknown_keys(node->value,
+    auto other_keys = node->value;
+    if (const auto* given = node->value.find("role")) {
+      errors_.error(given->key.where, "unknown key \"role\" in node",
+                    "the members elect their leader; to make a member an observer, list its id in "
+                    "the option `observers` of peer.tcp, as in observers: [ 4 ]");
+      std::erase_if(other_keys.entries, [](const auto& entry) { return entry.key.text == "role"; });
+    }
+    refuse_unknown_keys(other_keys,
                         {"id", "data_dir", "local_admins", "zookeeper_data_dir",
                          "zookeeper_log_dir", "zookeeper_allow_missing_log", "zookeeper_has_data"},
                         "node", errors_);

@@ -179,6 +179,9 @@ private:
       if (!spec.required || sdk::is_per_entry(spec) || place_of(spec.name) != nullptr) continue;
       const auto dot = spec.name.find('.');
       auto example = formatted("{}: {}", spec.name, spec.example.empty() ? "..." : spec.example);
+      if (const std::string_view placeholder = "/NAME"; example.ends_with(placeholder))
+        example.replace(example.size() - placeholder.size(), placeholder.size(),
+                        "/" + component_.name.text);
       if (dot != std::string::npos) {
         example = formatted("{}: {{ {} }}", spec.name.substr(0, dot), example.substr(dot + 1));
       }

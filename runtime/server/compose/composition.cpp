@@ -61,7 +61,7 @@ port_overlap overlap_of(const sdk::address& first, const sdk::address& second) {
 class composition_checker {
 public:
   composition_checker(plan& made, const config::deployment_file& file, config::report& errors)
-      : plan_(made), found_(file, errors, made.warnings) {
+      : plan_(made), errors_(errors), found_(file, errors, made.warnings) {
     for (const auto& entry : file.components)
       if (const auto* component = made.find(entry.name.text)) all_.push_back(component);
   }
@@ -90,6 +90,8 @@ public:
       for (const auto& warning : declared.warnings)
         found_.add(severity::warning, component, warning.problem);
     }
+    // After an error, the host may be a component whose type is misspelt.
+    if (errors_.empty()) check_missing_host();
   }
 
 private:
@@ -161,6 +163,22 @@ private:
            std::ranges::any_of(all_, [&host](const planned_component* user) {
              return mount_option(*user) != nullptr && uses(*user, host);
            });
+  }
+
+  /// Clients reach a recipe only through its host, also in the same process.
+  void check_missing_host() {
+    const auto lacks_host = [](const planned_component* component) {
+      return mount_option(*component) != nullptr && !component->wires.contains("host") &&
+             std::ranges::contains(component->type->needs, std::string{"host"}, &sdk::need::wire);
+    };
+    const auto first = std::ranges::find_if(all_, lacks_host);
+    if (first == all_.end()) return;
+    found_.add(severity::warning, **first,
+               {{},
+                formatted("no client can call {}, because the deployment has no gateway.rpc",
+                          name_and_type(**first)),
+                "add `host: { type: gateway.rpc }` to the components; with `accept_connections: "
+                "false`, it opens no port"});
   }
 
   /// The peers have one channel for recipes, so only one host could forward calls to the leader.
@@ -325,6 +343,7 @@ private:
   }
 
   const plan& plan_;
+  const config::report& errors_;
   findings found_;
   std::vector<const planned_component*> all_;  ///< In file order.
   std::vector<claimed_port> ports_;            ///< Of the components checked so far.

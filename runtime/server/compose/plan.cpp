@@ -26,15 +26,28 @@ bool has_all_options(const sdk::component_type& type, const config::component_en
   });
 }
 
-/// Returns the type that an unknown one stands for, or an empty string. If the entry's options fit
-/// only one of several types with its prefix, such as `election.`, they outweigh the spelling.
-std::string intended_type(const config::component_entry& entry, const sdk::catalog& types) {
+/// A shared prefix such as `recipe.` alone makes no typo likely.
+bool is_likely_typo(const std::string& given, const std::string& type) {
+  const auto own_part = [](const std::string& name) { return name.substr(name.find('.') + 1); };
+  return !sdk::nearest(own_part(given), {own_part(type)}).empty();
+}
+
+/// Returns the types that an unknown one may stand for. If the entry's options fit only one of
+/// several types with its prefix, such as `election.`, they outweigh the spelling. If two fit and
+/// the spelling resembles neither, it returns both.
+std::vector<std::string> intended_types(const config::component_entry& entry,
+                                        const sdk::catalog& types) {
   const auto prefix = entry.type.text.substr(0, entry.type.text.find('.')) + '.';
   auto related = types.all();
   std::erase_if(related, [&](const auto* type) { return !type->name.starts_with(prefix); });
   const auto unfit =
       std::erase_if(related, [&](const auto* type) { return !has_all_options(*type, entry); });
-  return unfit > 0 && related.size() == 1 ? related.front()->name : types.suggest(entry.type.text);
+  if (unfit > 0 && related.size() == 1) return {related.front()->name};
+  const auto similar = types.suggest(entry.type.text);
+  if (similar.empty()) return {};
+  if (related.size() == 2 && !is_likely_typo(entry.type.text, similar))
+    return {related.front()->name, related.back()->name};
+  return {similar};
 }
 
 /// @param incomplete a plugin is missing, so that a type may be unknown because of that.
@@ -50,13 +63,13 @@ const sdk::component_type* find_type(const config::component_entry& entry,
   }
   const auto* type = types.find(entry.type.text);
   if (type == nullptr) {
-    const auto meant = intended_type(entry, types);
-    // A shared prefix such as `recipe.` alone makes no typo likely.
-    const auto own_part = [](const std::string& name) { return name.substr(name.find('.') + 1); };
-    if (incomplete && sdk::nearest(own_part(entry.type.text), {own_part(meant)}).empty())
+    auto meant = intended_types(entry, types);
+    if (incomplete && (meant.size() != 1 || !is_likely_typo(entry.type.text, meant.front())))
       return nullptr;
+    for (auto& name : meant)
+      name = config::quoted(name);
     errors.error(entry.type.where, "there is no component type " + config::quoted(entry.type.text),
-                 meant.empty() ? types_hint : formatted("did you mean {}?", config::quoted(meant)));
+                 meant.empty() ? types_hint : formatted("did you mean {}?", config::one_of(meant)));
   }
   return type;
 }

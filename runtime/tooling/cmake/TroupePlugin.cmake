@@ -14,7 +14,7 @@
 # the library's object files, and is built only if another target links it.
 #
 # The target plugin_NAME_structs has the request structs for the SCHEMAS (see troupe_add_structs), in
-# STRUCTS_NAMESPACE. A request without a mount looks for DEFAULT_COMPONENT.
+# STRUCTS_NAMESPACE. A request without a mount looks for DEFAULT_COMPONENT, or else for recipe.NAME.
 #
 # COMMANDS are sources that add commands to `troupe` and `troupe shell` (troupe/commands/plugin.hpp).
 # They become troupe_NAME_commands.so beside the plugin, linked with COMMAND_LIBRARIES, and may call
@@ -70,6 +70,8 @@ function(troupe_add_plugin name)
     endif()
     if("${arg_DEFAULT_COMPONENT}" MATCHES "^ *([^ :]+) *:.*[{, ]type: *[\"']?([^ ,}\"']+)")
       list(APPEND options COMPONENT "${CMAKE_MATCH_1}" TYPE "${CMAKE_MATCH_2}")
+    else()
+      list(APPEND options COMPONENT "${name}" TYPE "recipe.${name}")
     endif()
     troupe_add_structs(plugin_${name}_structs NAME ${name} ${options} SCHEMAS ${arg_SCHEMAS})
     if(TROUPE_PLUGIN_SHIPPED)

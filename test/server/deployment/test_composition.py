@@ -62,6 +62,14 @@ class CompositionCase(unittest.TestCase):
         return self.enterContext(servers.TlsDeployment(self.file))
 
 
+class RecipeHost(CompositionCase):
+
+    def test_recipes_without_a_host_get_one_warning(self):
+        self.expect("warning", "locks", "no client can call .* has no gateway.rpc",
+                    local="gateway.local", locks="recipe.lock, mount: /locks",
+                    queues="recipe.queue, mount: /queues")
+
+
 class Replication(CompositionCase):
 
     def test_members_that_would_lead_alone_are_refused(self):

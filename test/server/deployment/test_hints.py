@@ -39,6 +39,15 @@ class Hints(unittest.TestCase):
         self.assertIn('did you mean "election.fast"?',
                       self.errors_after("election.fast", "election.fats"))
 
+    def test_a_name_that_resembles_no_election_leads_to_both(self) -> None:
+        self.assertIn('did you mean "election.fast" or "election.fixed"?',
+                      self.errors_after("election.fast", "election.static"))
+
+    def test_a_role_leads_to_the_observers(self) -> None:
+        errors = self.errors_after("\nnode:\n", "\nnode:\n  role: observer\n")
+        self.assertIn("`observers` of peer.tcp", errors)
+        self.assertEqual(errors.count("error:"), 1)
+
     def test_a_key_for_the_ensemble_leads_to_the_peers(self) -> None:
         errors = self.errors_after("\nnode:", "\ncluster: [ a, b, c ]\nnode:")
         self.assertIn("type: peer.tcp, members:", errors)
