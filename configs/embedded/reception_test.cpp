@@ -2,7 +2,7 @@
 #define CAF_SUITE reception
 #include <caf/test/dsl.hpp>
 #include <caf/test/unit_test_impl.hpp>
-#include <troupe/embed/client.hpp>
+#include <troupe/client/blocking_client.hpp>
 #include <troupe/embed/deployment.hpp>
 
 #include "reception.hpp"
@@ -32,7 +32,7 @@ CAF_TEST(an_order_reaches_the_queue) {
       .receive([](const std::string& id) { CAF_CHECK(!id.empty()); },
                [&](const caf::error& error) { CAF_FAIL(system.render(error)); });
 
-  auto client = troupe::embed::client::open(server);
-  const auto taken = client->call(troupe::queues::take{.queue = "orders"});
+  troupe::blocking_client client{server};
+  const auto taken = client.call(troupe::queues::take{.queue = "orders"});
   CAF_CHECK_EQUAL(taken->messages.at(0).data, "two chairs");
 }

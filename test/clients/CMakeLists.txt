@@ -60,7 +60,8 @@ troupe_small_test_program(structs_tests structs native/structs/codec_test.cpp)
 target_link_libraries(structs_tests PRIVATE odd_structs odd_schema)
 if(TARGET plugin_scheduler)
   add_executable(structs_client native/structs/client_cases.cpp)
-  target_link_libraries(structs_client PRIVATE Troupe::recipes Catch2::Catch2WithMain)
+  target_link_libraries(structs_client PRIVATE Troupe::recipes Troupe::job_client
+                                               Catch2::Catch2WithMain)
   troupe_do_not_optimise(structs_client)
   # The source checks which headers the structs include.
   set_target_properties(structs_client PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)

@@ -238,13 +238,13 @@ TEST_CASE("session actor: requests wait for a deployment that is still starting"
 
 TEST_CASE("session actor: a thread of an embedding application uses the same structs") {
   recipe_server server{route::embedded};
-  auto thread = embed::client::open(server.deployment);
-  REQUIRE(thread->call(acquire_lock({})).ok());
-  CHECK(thread->call(acquire_lock({})).error().is(locks::refusal_kind::busy));
-  CHECK(thread->call(znodes::children{.path = lock_path})->names.size() == 1);
-  CHECK(thread->call(znodes::get{.path = "/none"}).error().is(fault::no_node));
-  REQUIRE(thread->close().ok());
-  CHECK(thread->call(znodes::get{.path = "/"}).error().is(fault::session_lost));
+  blocking_client thread{server.deployment};
+  REQUIRE(thread.call(acquire_lock({})).ok());
+  CHECK(thread.call(acquire_lock({})).error().is(locks::refusal_kind::busy));
+  CHECK(thread.call(znodes::children{.path = lock_path})->names.size() == 1);
+  CHECK(thread.call(znodes::get{.path = "/none"}).error().is(fault::no_node));
+  REQUIRE(thread.close_session().ok());
+  CHECK(thread.call(znodes::get{.path = "/"}).error().is(fault::session_lost));
 }
 
 }  // namespace

@@ -50,6 +50,8 @@ class BulkStarts(HandleCase):
             job.resume()
             order = ["b", "z", keys[2], "a"]
             self.assertEqual([job.result(key) for key in order], [f"{key} ü" for key in order])
+            self.assertEqual(job.driver.send("results_many", job=job.name, keys=order).result(),
+                             [f"{key} ü" for key in order])
             ends = [job.summary(key)["ended_ms"] for key in order]
             self.assertEqual(ends, sorted(ends))
             self.assertEqual(send_many(job, []).result(), [])

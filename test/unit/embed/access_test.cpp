@@ -24,8 +24,8 @@ TEST_CASE("embedded clients have every grant unless they name identities", "[emb
   const scratch directory;
   const embed::deployment deployment{app.system, server(directory.path)};
   const auto open_as = [&](const identity& subject) {
-    return embed::client::open(deployment,
-                               {.who = std::make_shared<std::vector<identity>>(1, subject)});
+    return test::open_client(
+        endpoint{deployment, std::make_shared<std::vector<identity>>(1, subject)});
   };
   auto admin = open_as({"super", ""});
   REQUIRE(admin);
@@ -41,7 +41,7 @@ TEST_CASE("embedded clients have every grant unless they name identities", "[emb
   REQUIRE(
       admin->call(znodes::create{.path = "/closed", .acl = {{permission_all, {"sasl", "other"}}}}));
 
-  auto unnamed = embed::client::open(deployment);
+  auto unnamed = test::open_client(deployment);
   REQUIRE(unnamed);
   CHECK(unnamed->call(znodes::create{"/any"}));
   CHECK(unnamed->call(znodes::get{"/closed"}).error().is(client::fault::no_auth));

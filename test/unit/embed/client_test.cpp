@@ -61,23 +61,26 @@ std::string name_of(event_kind kind) {
 
 TEST_CASE("embed client: a session timeout above the deployment's maximum is refused") {
   world here;
-  const auto client = embed::client::open(here.troupe, {.session_timeout = 24h});
-  REQUIRE_FALSE(client);
-  CHECK_THAT(client.error().message, Catch::Contains("the server allows at most"));
+  blocking_client client{here.troupe, {}, 24h};
+  const auto read = client.call(znodes::get{"/"});
+  REQUIRE_FALSE(read);
+  CHECK_THAT(read.error().message, Catch::Contains("the server allows at most"));
 }
 
 TEST_CASE("embed client: every operation, and what it says when it is refused") {
   world here;
-  auto client = embed::client::open(here.troupe);
+  auto client = test::open_client(here.troupe);
   REQUIRE(client);
-  CHECK(client->session());
-  CHECK(client->session_timeout() == 10s);
+  CHECK(client->id());
+  CHECK_THROWS_AS(client->session(), std::logic_error);
   using troupe::client::fault;
   CHECK(client->call(znodes::create{"/a", "one"})->path == "/a");
   CHECK(client->call(znodes::create{"/a"}).error().is(fault::node_exists));
   CHECK(client->call(znodes::create{.path = "/a/b-", .sequential = true})->path ==
         "/a/b-0000000000");
-  CHECK(client->call(znodes::set{"/a", "two"})->stat.version == 1);
+  const auto changed = client->call(znodes::set{"/a", "two"});
+  CHECK(changed->stat.version == 1);
+  CHECK(client->seen().value >= changed->stat.mzxid.value);
   CHECK(client->call(znodes::set{"/a", "three", 0}).error().is(fault::bad_version));
   CHECK(client->call(znodes::get{"/a"})->data == "two");
   CHECK(client->call(znodes::get{"/b"}).error().path == "/b");
@@ -91,7 +94,7 @@ TEST_CASE("embed client: every operation, and what it says when it is refused") 
 
 TEST_CASE("embed client: a multi is done as a whole or not at all") {
   world here;
-  auto client = embed::client::open(here.troupe);
+  auto client = test::open_client(here.troupe);
   REQUIRE(client);
   const auto done =
       client->call(znodes::multi{.steps = {znodes::create{"/a"}, znodes::create{"/b"}}});
@@ -108,18 +111,17 @@ TEST_CASE("embed client: a multi is done as a whole or not at all") {
 TEST_CASE("embed client: watches call back in order, on a thread where operations work") {
   world here;
   diary lines;
-  std::optional<embed::client> watching;
-  embed::client_settings how;
-  how.on_event = [&](const embed::event& what) {
+  std::unique_ptr<blocking_client> watching;
+  client::listener how;
+  how.on_event = [&](const client::event& what) {
     lines.write(name_of(what.kind) + what.path);
     if (what.kind != event_kind::node_created) return;
     const auto node = watching->call(znodes::get{.path = what.path, .watch = true});
     lines.write(node ? node->data : node.error().message);
   };
-  auto opened = embed::client::open(here.troupe, how);
-  REQUIRE(opened);
-  watching = std::move(opened).value();
-  auto writing = embed::client::open(here.troupe);
+  watching = test::open_client(here.troupe, how);
+  REQUIRE(watching);
+  auto writing = test::open_client(here.troupe);
   REQUIRE_FALSE(watching->call(znodes::exists{.path = "/a", .watch = true})->stat);
   REQUIRE(watching->call(znodes::children{.path = "/", .watch = true}));
   REQUIRE(writing->call(znodes::create{"/a", "one"}));
@@ -140,21 +142,23 @@ TEST_CASE("embed client: watches call back in order, on a thread where operation
 TEST_CASE("embed client: its session goes with it, or with close, and others see it") {
   world here;
   diary lines;
-  embed::client_settings how;
-  how.on_event = [&](const embed::event& what) { lines.write(name_of(what.kind) + what.path); };
-  auto watching = embed::client::open(here.troupe, how);
+  client::listener how;
+  how.on_event = [&](const client::event& what) { lines.write(name_of(what.kind) + what.path); };
+  auto watching = test::open_client(here.troupe, how);
   {
-    auto gone = embed::client::open(here.troupe);
+    auto gone = test::open_client(here.troupe);
     REQUIRE(gone->call(znodes::create{.path = "/e", .kind = node_kind::ephemeral}));
     REQUIRE(watching->call(znodes::exists{.path = "/e", .watch = true})->stat);
   }
   CHECK(lines.read(1).back() == "deleted /e");
   bool lost = false;
-  how.on_lost = [&](const std::string&) { lost = true; };
+  how.on_state = [&](client::session_state state) {
+    if (state == client::session_state::lost) lost = true;
+  };
   {
-    auto closed = embed::client::open(here.troupe, how);
+    auto closed = test::open_client(here.troupe, how);
     REQUIRE(closed->call(znodes::create{.path = "/e", .kind = node_kind::ephemeral}));
-    REQUIRE(closed->close());
+    REQUIRE(closed->close_session());
     CHECK_FALSE(watching->call(znodes::exists{"/e"})->stat);
     CHECK(closed->call(znodes::create{"/e"}).error().is(troupe::client::fault::session_lost));
   }
@@ -163,7 +167,7 @@ TEST_CASE("embed client: its session goes with it, or with close, and others see
 
 TEST_CASE("embed client: threads share a client, and each sees its own writes in order") {
   world here;
-  auto client = embed::client::open(here.troupe);
+  auto client = test::open_client(here.troupe);
   std::vector<std::thread> threads;
   std::atomic<int> wrong = 0;
   for (int number = 0; number < 8; ++number) {
@@ -196,15 +200,17 @@ TEST_CASE("embed client: a stop with operations in flight answers each, or tells
     std::atomic<int> lost = 0;
     std::atomic<int> total = 0;
     for (int number = 0; number < 4; ++number) {
-      embed::client_settings how;
-      how.on_lost = [&](const std::string&) { ++lost; };
-      auto opened = embed::client::open(troupe, how);
+      client::listener how;
+      how.on_state = [&](client::session_state state) {
+        if (state == client::session_state::lost) ++lost;
+      };
+      auto opened = test::open_client(troupe, how);
       REQUIRE(opened);
-      threads.emplace_back([&, number, client = std::move(opened).value()]() mutable {
+      threads.emplace_back([&, number, client = std::move(opened)] {
         while (true) {
           const auto path = "/r" + std::to_string(round) + "-" + std::to_string(number) + "-" +
                             std::to_string(total++);
-          const auto done = client.call(znodes::create{path});
+          const auto done = client->call(znodes::create{path});
           const std::lock_guard guard{mutex};
           acknowledged[path] = done.ok();
           if (acknowledged.size() % 100 == 99) busy.set();
@@ -219,7 +225,7 @@ TEST_CASE("embed client: a stop with operations in flight answers each, or tells
     CHECK(lost <= 4);
   }
   embed::deployment troupe{app.system, server(directory.path)};
-  auto client = embed::client::open(troupe);
+  auto client = test::open_client(troupe);
   auto names = client->call(znodes::children{"/"})->names;
   for (const auto& [path, done] : acknowledged) {
     if (done) CHECK(std::find(names.begin(), names.end(), path.substr(1)) != names.end());
@@ -230,14 +236,14 @@ TEST_CASE("embed client: is told when the deployment ends under it") {
   application app;
   const scratch directory;
   diary lines;
-  embed::client_settings how;
-  how.on_lost = [&](const std::string& reason) { lines.write(reason); };
+  client::listener how;
+  how.on_state = [&](client::session_state state) { lines.write(std::string{to_string(state)}); };
   embed::deployment troupe{app.system, server(directory.path)};
-  auto client = embed::client::open(troupe, how);
+  auto client = test::open_client(troupe, how);
   REQUIRE(client);
   CHECK(troupe.stop().clean);
-  REQUIRE(lines.read(1).size() == 1);
-  CHECK(lines.read(1).front() == "the session is closed; open a new one");
+  CHECK(lines.read(2) == std::vector<std::string>{"connected", "lost"});
+  CHECK(client->lock("a").error().is(client::fault::session_lost));
   CHECK(client->call(znodes::get{"/"}).error().message == "the session is closed; open a new one");
 }
 
@@ -250,7 +256,7 @@ TEST_CASE("embed client: what would wait for itself says so instead") {
   embed::settings added;
   added.on_ready = [&] {
     made.wait();
-    open_refused = embed::client::open(*troupe).error().message;
+    open_refused = blocking_client{*troupe}.call(znodes::get{"/"}).error().message;
     asked.set();
   };
   troupe = std::make_unique<embed::deployment>(app.system, server(directory.path), added);
@@ -263,12 +269,12 @@ TEST_CASE("embed client: what would wait for itself says so instead") {
 TEST_CASE("embed client: a callback that throws is logged, and the next comes") {
   world here;
   diary lines;
-  embed::client_settings how;
-  how.on_event = [&](const embed::event& what) {
+  client::listener how;
+  how.on_event = [&](const client::event& what) {
     lines.write(what.path);
     throw std::runtime_error{"not today"};
   };
-  auto client = embed::client::open(here.troupe, how);
+  auto client = test::open_client(here.troupe, how);
   REQUIRE(client->call(znodes::add_watch{.path = "/", .recursive = true}));
   REQUIRE(client->call(znodes::create{"/a"}));
   REQUIRE(client->call(znodes::create{"/b"}));
@@ -278,10 +284,10 @@ TEST_CASE("embed client: a callback that throws is logged, and the next comes") 
 TEST_CASE("embed client: many clients come and go") {
   world here;
   for (int i = 0; i < 300; ++i) {
-    auto client = embed::client::open(here.troupe);
+    auto client = test::open_client(here.troupe);
     REQUIRE(client);
     REQUIRE(client->call(znodes::create{.path = "/e", .kind = node_kind::ephemeral}));
-    REQUIRE(client->close());
+    REQUIRE(client->close_session());
   }
   CHECK(here.troupe.stop().clean);
 }

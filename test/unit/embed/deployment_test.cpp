@@ -26,7 +26,7 @@ TEST_CASE("embed: a deployment starts, is used and stops inside an application")
     INFO((problem ? problem->message : ""));
     REQUIRE_FALSE(problem);
     CHECK(ready.wait());
-    auto client = embed::client::open(troupe);
+    auto client = test::open_client(troupe);
     REQUIRE(client);
     REQUIRE(client->call(znodes::create{"/a", "one"}));
     CHECK(client->call(znodes::get{"/a"})->data == "one");
@@ -49,7 +49,7 @@ TEST_CASE("embed: what was written survives, and a directory can be used again a
   for (int run = 0; run < 5; ++run) {
     CAPTURE(run);
     embed::deployment troupe{app.system, server(directory.path)};
-    auto client = embed::client::open(troupe);
+    auto client = test::open_client(troupe);
     REQUIRE(client);
     const auto names = client->call(znodes::children{"/"})->names;
     CHECK(names.size() == static_cast<std::size_t>(run) + 1);  // and /zookeeper
@@ -63,12 +63,12 @@ TEST_CASE("embed: sessions of clients end with the deployment, and do not linger
   const scratch directory;
   {
     embed::deployment troupe{app.system, server(directory.path)};
-    auto client = embed::client::open(troupe);
+    auto client = test::open_client(troupe);
     REQUIRE(client->call(znodes::create{.path = "/leader", .kind = node_kind::ephemeral}));
     CHECK(troupe.stop().clean);
   }
   embed::deployment troupe{app.system, server(directory.path)};
-  auto client = embed::client::open(troupe);
+  auto client = test::open_client(troupe);
   CHECK_FALSE(client->call(znodes::exists{"/leader"})->stat);
 }
 
@@ -80,8 +80,8 @@ TEST_CASE("embed: two deployments in one process know nothing of each other") {
   const std::string door = "  clients: { type: gateway.zookeeper, listen: \"127.0.0.1:1\" }\n";
   embed::deployment left{app.system, server(one.path, door), shared};
   embed::deployment right{app.system, server(two.path, door), shared};
-  auto to_left = embed::client::open(left);
-  auto to_right = embed::client::open(right);
+  auto to_left = test::open_client(left);
+  auto to_right = test::open_client(right);
   REQUIRE(to_left);
   REQUIRE(to_right);
   REQUIRE(to_left->call(znodes::create{"/side", "left"}));
@@ -103,9 +103,9 @@ TEST_CASE("embed: a second deployment on one directory is told so, and the first
   CHECK_THAT(problem->message, Catch::Contains("test.yaml: component 'log' (storage.wal): another "
                                                "server uses the data directory"));
   CHECK_FALSE(second.ended().get().clean);
-  CHECK(embed::client::open(second).error().message ==
+  CHECK(blocking_client{second}.call(znodes::get{"/"}).error().message ==
         "no session was opened: the deployment has ended; start it again");
-  CHECK(embed::client::open(first));
+  CHECK(test::open_client(first));
 }
 
 TEST_CASE("embed: several reactors") {
@@ -120,12 +120,10 @@ TEST_CASE("embed: several reactors") {
                                   "on: 1 }\n"),
                            std::move(added)};
   REQUIRE_FALSE(troupe.wait_ready());
-  embed::client_settings how;
-  CHECK_THROWS_WITH(embed::client::open(troupe, how),
+  CHECK_THROWS_WITH(test::open_client(troupe),
                     "test.yaml: several components have the role coordinator; name one of local, "
                     "second");
-  how.coordinator = "second";
-  auto client = embed::client::open(troupe, how);
+  auto client = test::open_client(endpoint{troupe, nullptr, "second"});
   REQUIRE(client);
   for (int i = 0; i < 100; ++i)
     REQUIRE(client->call(znodes::create{.path = "/n-", .data = "x", .sequential = true}));
@@ -204,7 +202,7 @@ TEST_CASE("embed: nobody waits for a dispensable component that cannot be made")
   REQUIRE_FALSE(troupe.wait_ready());
   test::signal found;
   std::thread user{[&] {
-    if (troupe.coordinator() && embed::client::open(troupe)) found.set();
+    if (troupe.coordinator() && test::open_client(troupe)) found.set();
   }};
   CHECK(found.wait());
   CHECK(troupe.stop().clean);
@@ -315,7 +313,7 @@ TEST_CASE("embed: an actor system that is destroyed first waits for the deployme
   const scratch directory;
   auto app = std::make_unique<application>();
   embed::deployment troupe{app->system, server(directory.path)};
-  auto client = embed::client::open(troupe);
+  auto client = test::open_client(troupe);
   REQUIRE(client);
   app.reset();
   CHECK(troupe.ended().wait_for(0s) == std::future_status::ready);
@@ -329,7 +327,7 @@ TEST_CASE("embed: an application that waits for its actors does not wait for the
   embed::deployment troupe{app.system, server(directory.path)};
   REQUIRE_FALSE(troupe.wait_ready());
   app.system.await_all_actors_done();
-  CHECK(embed::client::open(troupe));
+  CHECK(test::open_client(troupe));
 }
 
 TEST_CASE("embed: the process's signals stay the application's") {

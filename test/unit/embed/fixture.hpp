@@ -7,8 +7,10 @@
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -16,7 +18,7 @@
 #include <caf/actor_system_config.hpp>
 
 #include <troupe/adapter/actors.hpp>
-#include <troupe/embed/client.hpp>
+#include <troupe/client/blocking_client.hpp>
 #include <troupe/embed/deployment.hpp>
 #include <troupe/sdk/component_context.hpp>
 #include <troupe/sdk/log.hpp>
@@ -58,6 +60,15 @@ inline embed::yaml server(const std::string& directory, const std::string& more 
           "  local: { type: gateway.local }\n" +
           more,
       "test.yaml");
+}
+
+/// Waits for the client's session. Returns null if none opens.
+inline std::unique_ptr<blocking_client> open_client(const endpoint& servers,
+                                                    troupe::client::listener events = {}) {
+  auto opened = std::make_unique<blocking_client>(servers, std::move(events));
+  std::ignore = opened->call(znodes::exists{.path = "/"});
+  if (opened->state() != troupe::client::session_state::connected) opened.reset();
+  return opened;
 }
 
 /// Returns one fact of a component's status, or an empty string.

@@ -177,7 +177,7 @@ TEST_CASE("embed: actors that monitor the coordinator hear of its end on their o
                                  if (--left == 0) all_done.set();
                                });
     }
-    auto client = embed::client::open(troupe);
+    auto client = test::open_client(troupe);
     REQUIRE(client);
     for (int i = 0; i < 20; ++i)
       REQUIRE(client->call(znodes::create{.path = "/n-", .sequential = true}));

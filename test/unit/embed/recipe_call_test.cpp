@@ -1,4 +1,7 @@
 #include <future>
+#include <stop_token>
+
+#include <troupe/recipes/lock.hpp>
 
 #include "test/unit/embed/fixture.hpp"
 
@@ -32,30 +35,48 @@ TEST_CASE("an embedding application calls a recipe in JSON without a listener") 
   for (const auto& component : with.troupe.status().get())
     for (const auto& [name, value] : component.facts)
       if (name == "port") CHECK(value == "0");
-  auto holder = embed::client::open(with.troupe);
-  auto waiter = embed::client::open(with.troupe);
+  auto holder = test::open_client(with.troupe);
+  auto waiter = test::open_client(with.troupe);
   const auto held = holder->call("locks", "acquire", wait_for_lock);
   REQUIRE(held.ok());
   CHECK_THAT(*held, Catch::Contains("\"token\":"));
   CHECK(holder->call(znodes::children{"/locks/a"})->names.size() == 1);
 
   const auto busy = waiter->call("locks", "acquire", R"({"locks":[{"path":"/locks/a"}]})");
-  CHECK(busy.error().reason == "busy");
-  CHECK(waiter->call("locks", "claims", R"({"paht":""})").error().reason == "unknown_field");
-  CHECK(waiter->call("locks", "claim").error().reason == "unknown_method");
+  CHECK(busy.error().is(locks::refusal_kind::busy));
+  CHECK(waiter->call("locks", "claims", R"({"paht":""})").error().recipe_code == "unknown_field");
+  CHECK(waiter->call("locks", "claim").error().recipe_code == "unknown_method");
   CHECK_THAT(waiter->call("tree", "claims").error().message,
              Catch::Contains("its recipes are: locks"));
 
   auto turn = std::async([&] { return waiter->call("locks", "acquire", wait_for_lock); });
-  REQUIRE(holder->close().ok());
+  REQUIRE(holder->close_session().ok());
   CHECK(turn.get().ok());
   CHECK_FALSE(holder->call("locks", "acquire", wait_for_lock).ok());
+}
+
+TEST_CASE("an embedded client's lock ends with its scope, and a stop ends a wait for it") {
+  lock_server with;
+  blocking_client holder{with.troupe}, waiter{with.troupe};
+  const auto claims = [&] { return holder.call(locks::claims{.path = "/locks/a"})->claims.size(); };
+  {
+    const auto held = holder.lock("a");
+    REQUIRE(held.ok());
+    CHECK(held->path() == "/locks/a");
+    std::stop_source stopping;
+    auto waiting = std::async([&] { return waiter.lock("a", wait_forever, stopping.get_token()); });
+    while (claims() < 2)
+      REQUIRE(waiting.wait_for(milliseconds{1}) == std::future_status::timeout);
+    stopping.request_stop();
+    CHECK(waiting.get().error().is(client::fault::cancelled));
+  }
+  CHECK(holder.lock("a", std::chrono::minutes{1}).ok());
 }
 
 TEST_CASE("a waiting recipe call of an embedding application ends with the deployment") {
   lock_server with;
   REQUIRE_FALSE(with.troupe.wait_ready());
-  auto client = embed::client::open(with.troupe);
+  auto client = test::open_client(with.troupe);
   const auto observe = [&] {
     return client->call("locks", "observe", R"({"path":"/locks/e","wait_ms":-1})");
   };

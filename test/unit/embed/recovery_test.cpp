@@ -16,7 +16,7 @@ embed::settings with_option(const std::string& option) {
 
 void write_old_data(application& app, const std::string& directory) {
   embed::deployment running{app.system, server(directory)};
-  auto session = embed::client::open(running);
+  auto session = test::open_client(running);
   REQUIRE(session);
   REQUIRE(session->call(znodes::create{"/kept", "old"}));
   REQUIRE(running.stop().clean);
@@ -38,7 +38,7 @@ TEST_CASE("embed: each option of a recovery restores the directory once") {
     CAPTURE(option, start);
     const embed::deployment running{app.system, server(directory.path),
                                     with_option("broadcast." + option)};
-    auto session = embed::client::open(running);
+    auto session = test::open_client(running);
     REQUIRE(session);
     const auto listed = session->call(znodes::get{std::string{restores_path}});
     REQUIRE(listed);

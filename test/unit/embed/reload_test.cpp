@@ -19,7 +19,7 @@ TEST_CASE("an embedding application reloads its file or another text", "[reload]
   std::ofstream{path} << *description("").content();
   embed::deployment running{app.system, embed::yaml::file(path), {.plugin_path = {TROUPE_PLUGINS}}};
   REQUIRE_FALSE(running.wait_ready());
-  auto client = embed::client::open(running);
+  auto client = test::open_client(running);
   const auto add = [&] { return client->call("sync", "add", R"({"name":"n"})"); };
 
   std::ofstream{path} << *with_sync("/first").content();

@@ -8,24 +8,25 @@
 
 namespace troupe::embed {
 
-TEST_CASE("embedded client: on_lost reports that the queue of events overflowed") {
+TEST_CASE("embedded client: on_state reports that the queue of events overflowed") {
   std::promise<void> release;
-  std::promise<std::string> lost;
+  std::promise<client::session_state> lost;
   const auto released = release.get_future().share();
-  client_settings settings;
-  settings.on_event = [released](const event&) { released.wait(); };
-  settings.on_lost = [&lost](const std::string& reason) { lost.set_value(reason); };
+  client::listener settings;
+  settings.on_event = [released](const client::event&) { released.wait(); };
+  settings.on_state = [&lost](client::session_state state) { lost.set_value(state); };
   const auto core = std::make_shared<client_core>(settings);
-  auto reason = lost.get_future();
+  auto announced = lost.get_future();
 
   for (std::size_t sent = 0; sent < notifier::max_waiting + 2; ++sent)
     core->on_event({});
-  CHECK(core->ended());
+  CHECK(core->state() == client::session_state::lost);
   release.set_value();
-  const auto status = reason.wait_for(std::chrono::seconds{60});
+  const auto status = announced.wait_for(std::chrono::seconds{60});
   core->leave();
   REQUIRE(status == std::future_status::ready);
-  CHECK_THAT(reason.get(), Catch::Contains("too many events"));
+  CHECK(announced.get() == client::session_state::lost);
+  CHECK_THAT(core->wait_open({}).error().message, Catch::Contains("too many events"));
 }
 
 }  // namespace troupe::embed

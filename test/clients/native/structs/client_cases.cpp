@@ -3,11 +3,15 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <expected>
+#include <format>
 #include <future>
+#include <stop_token>
 
 #include <catch2/catch.hpp>
 
 #include <troupe/client/blocking_client.hpp>
+#include <troupe/client/jobs.hpp>
 #include <troupe/recipes/config.hpp>
 #include <troupe/recipes/discovery.hpp>
 #include <troupe/recipes/group.hpp>
@@ -169,6 +173,64 @@ TEST_CASE("a lock passes to a waiting thread, and fences its former holder") {
   CHECK(client.error(locks::await_revoke{path, first}).is(locks::refusal_kind::not_held));
 }
 
+TEST_CASE("one client takes a lock, starts runs and reads their results") {
+  blocking_client client{{.servers = test_settings().servers}};
+  REQUIRE(tasks::job_handle{client, "deliver"}.define().ok());
+  const std::vector<tasks::start_options> parcels(300);  // More than one page of results.
+  const auto lock = client.lock("dispatch", 30s);
+  if (!lock) FAIL(std::format("{}", lock.error()));
+  const auto runs = tasks::job_handle{client, "deliver"}.start_many(parcels);
+  if (!runs) FAIL(std::format("{}", runs.error()));
+
+  // The handles have their own session. No worker runs, so only two runs end.
+  REQUIRE(client.close_session().ok());
+  REQUIRE(runs->at(1).request_cancel().ok());
+  REQUIRE(runs->at(260).erase().ok());
+  texts codes, expected(parcels.size(), "timed_out");
+  expected[1] = "run_cancelled";
+  expected[260] = "no_node";
+  REQUIRE(runs->at(1).wait().ok());
+  for (const auto& result : runs->results({.timeout = 0ms}))
+    codes.push_back(result.error().code);
+  CHECK(codes == expected);
+
+  std::stop_source stopping;
+  auto waiting = std::async([&] { return runs->results({}, stopping.get_token()); });
+  stopping.request_stop();
+  CHECK(waiting.get().at(0).error().is(fault::cancelled));
+}
+
+TEST_CASE("a lock ends with its scope, and a stopped waiter leaves the line") {
+  test_client client;
+  const locks::claims claims{.path = "/troupe/locks/scoped"};
+  {
+    const std::expected<lock_handle, call_error> held = client.lock("scoped");
+    REQUIRE(held.has_value());
+    CHECK(client.lock(claims.path, 0ms).error().is(locks::refusal_kind::busy));
+    std::stop_source stopping;
+    auto waiting =
+        std::async([&] { return client.lock("scoped", wait_forever, stopping.get_token()); });
+    while (client.ok(claims).claims.size() < 2)
+      REQUIRE(waiting.wait_for(1ms) == std::future_status::timeout);
+    stopping.request_stop();
+    CHECK(waiting.get().error().is(fault::cancelled));
+  }
+  auto next = client.lock("scoped", 60s);
+  REQUIRE(next.ok());
+  CHECK(next->release().ok());
+  CHECK(client.ok(claims).claims.empty());
+}
+
+TEST_CASE("a stopped call is not sent, and errors and ids can be formatted") {
+  test_client client;
+  std::stop_source stopping;
+  stopping.request_stop();
+  const auto stopped = client.call(znodes::create{"/stopped"}, stopping.get_token());
+  CHECK(std::format("{}", stopped.error()).starts_with("cancelled: "));
+  CHECK_FALSE(client.ok(znodes::exists{"/stopped"}).stat.has_value());
+  CHECK(std::format("{:>5} {}", zxid{26}, client.id()) == " 0x1a " + to_string(client.id()));
+}
+
 TEST_CASE("a destroyed client has released its locks") {
   const locks::acquire acquire{.locks = {{.path = "/troupe/locks/dropped"}}};
   test_client{}.ok(acquire);
@@ -180,7 +242,7 @@ TEST_CASE("calls fail after a close, and at a missing mount") {
   const auto missing = client.error(queues::stats{.queue = "q", .mount = "/nowhere"});
   CHECK(missing.is(fault::no_node));
   CHECK_THAT(missing.message, Catch::Contains("/nowhere"));
-  CHECK_FALSE(client.close());
+  CHECK(client.close_session().ok());
   CHECK(client.error(queues::stats{"q"}).is(fault::session_lost));
   CHECK(client.error(znodes::get{"/"}).is(fault::session_lost));
 }

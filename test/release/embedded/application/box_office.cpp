@@ -17,7 +17,8 @@
 #include <caf/actor_system_config.hpp>
 #include <prometheus/text_serializer.h>
 #include <spdlog/sinks/basic_file_sink.h>
-#include <troupe/embed/client.hpp>
+#include <troupe/client/blocking_client.hpp>
+#include <troupe/embed/deployment.hpp>
 #include <troupe/embed/prometheus.hpp>
 #include <troupe/embed/spdlog.hpp>
 
@@ -48,7 +49,7 @@ std::string health_text(const embed::health_report& report) {
 }
 
 std::string answer_to(std::istream& request, const embed::deployment& member,
-                      std::optional<embed::client>& session) {
+                      std::optional<troupe::blocking_client>& session) {
   std::string subject, method, json;
   request >> subject >> method;
   std::getline(request, json);
@@ -57,17 +58,13 @@ std::string answer_to(std::istream& request, const embed::deployment& member,
     const auto families = embed::prometheus_collector{member}.Collect();
     return "ok " + prometheus::TextSerializer{}.Serialize(families);
   }
-  if (!session) {
-    auto opened = embed::client::open(member);
-    if (!opened) return "error " + opened.error().message;
-    session.emplace(*std::move(opened));
-  }
+  if (!session) session.emplace(member);
   const auto results = session->call(subject, method, json);
   return results ? "ok " + *results : "error " + results.error().message;
 }
 
 void serve_requests(const embed::deployment& member) {
-  std::optional<embed::client> session;
+  std::optional<troupe::blocking_client> session;
   for (std::string line, id; read_line(line);) {
     std::istringstream request{line};
     request >> id;

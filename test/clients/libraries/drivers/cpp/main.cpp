@@ -65,7 +65,7 @@ native::settings settings_of(const json& fields) {
 
 /// The process's only client.
 struct connection {
-  explicit connection(const json& fields) : client(settings_of(fields)), jobs(settings_of(fields)) {
+  explicit connection(const json& fields) : client(settings_of(fields)) {
     if (!fields.value("leases", false)) return;
     client.session().call([this](native::session& session) {
       leases = std::make_unique<native::locks>(session, "/troupe/locks");
@@ -78,7 +78,6 @@ struct connection {
   }
 
   troupe::blocking_client client;
-  troupe::tasks::job_client jobs;
   std::unique_ptr<native::locks> leases;  ///< Null: locks are taken with the request structs.
 };
 
@@ -210,9 +209,19 @@ private:
     return pairs;
   }
 
+  json results_many(const troupe::tasks::job_handle& job) const {
+    troupe::tasks::run_list runs;
+    for (const auto& key : fields_.at("keys"))
+      runs.push_back(job.run(key.get<std::string>()));
+    auto all = json::array();
+    for (auto& result : runs.results())
+      all.push_back(value_of(std::move(result)));
+    return all;
+  }
+
   json use_job(connection& server) const {
     const auto op = text("op");
-    const auto job = server.jobs.job(text("job"));
+    const troupe::tasks::job_handle job{server.client, text("job")};
     if (op == "define") {
       value_of(job.define(define_options()));
       return nullptr;
@@ -220,6 +229,7 @@ private:
     if (op == "start") return value_of(job.start(start_options(fields_))).key();
     if (op == "is_new") return value_of(job.start(start_options(fields_))).is_new();
     if (op == "start_many") return start_many(job);
+    if (op == "results_many") return results_many(job);
     const auto run = job.run(text("key"));
     if (op == "name") return run.name();
     if (op == "status") {
@@ -232,10 +242,10 @@ private:
     if (op == "wait") return std::string{name_of(value_of(run.wait(timeout)))};
     if (op == "result") return value_of(run.result({optional_text("task"), timeout}));
     if (op == "results") return value_of(run.results({optional_text("task"), timeout}));
-    const auto error = op == "set_priority" ? run.set_priority(fields_.at("priority").get<int>())
-                       : op == "delete"     ? run.remove()
-                                            : run.cancel();
-    if (error) throw command_error{error->code, error->message};
+    const auto done = op == "set_priority" ? run.change_priority(fields_.at("priority").get<int>())
+                      : op == "delete"     ? run.erase()
+                                           : run.request_cancel();
+    if (!done) throw command_error{done.error().code, done.error().message};
     return nullptr;
   }
 
@@ -370,7 +380,7 @@ int main() {
       next.emit("done");
     } else if (op == "work") {
       pools.try_emplace(
-          fields.at("id").get<std::string>(), settings, server->jobs, fields,
+          fields.at("id").get<std::string>(), settings, server->client, fields,
           [&next](const char* event, json details) { next.emit(event, std::move(details)); });
     } else if (op == "singleton") {
       driver::start_singleton(settings, fields, [&next](const char* event, json details) {
@@ -386,9 +396,6 @@ int main() {
       std::thread{[&next, &server] { next.run(*server); }}.detach();
     }
   }
-  if (server) {
-    server->jobs.close();
-    server->client.close();
-  }
+  if (server) server->client.close_session();
   std::_Exit(0);  // Commands may still run.
 }

@@ -56,7 +56,7 @@ std::int64_t read_load(const std::string& path) {
 
 struct work_command::state {
   emit_function emit;
-  std::optional<tasks::job_client> jobs;
+  const troupe::blocking_client* client = nullptr;
   std::string effects;
   caf::actor pool;
   std::mutex mutex;
@@ -92,7 +92,8 @@ tasks::work_result awaited_result(work_command::state& shared, const tasks::work
                                   const std::string& data) {
   std::string verb, job, key;
   std::istringstream{data} >> verb >> job >> key;
-  const auto result = shared.jobs.value().job(job).run(key).result({.caller = work.context});
+  const auto result =
+      tasks::job_handle{*shared.client, job}.run(key).result({.caller = work.context});
   if (result) return {*result};
   if (result.error().is(tasks::run_error::task_cancelled))
     shared.emit("cancelled", {{"data", data}});
@@ -155,11 +156,12 @@ caf::behavior task_actor(caf::event_based_actor* self,
 
 }  // namespace
 
-work_command::work_command(const troupe::client::settings& servers, tasks::job_client jobs,
-                           const json& fields, emit_function emit)
+work_command::work_command(const troupe::client::settings& servers,
+                           const troupe::blocking_client& client, const json& fields,
+                           emit_function emit)
     : state_(std::make_shared<state>()) {
   state_->emit = std::move(emit);
-  state_->jobs = std::move(jobs);
+  state_->client = &client;
   state_->effects = fields.value("effects", "");
   tasks::pool_options options{.worker = "team-" + std::to_string(::getpid()) + "-" +
                                         fields.at("id").get<std::string>(),

@@ -16,7 +16,7 @@ using emit_function = std::function<void(const char* event, nlohmann::json field
 class work_command {
 public:
   /// Starts the pool. Its end is the command's last event.
-  work_command(const troupe::client::settings& servers, troupe::tasks::job_client jobs,
+  work_command(const troupe::client::settings& servers, const troupe::blocking_client& client,
                const nlohmann::json& fields, emit_function emit);
 
   /// Executes `finish`, `log`, `progress` or `stop`.
