@@ -15,7 +15,7 @@ char folded(char c) noexcept {
 
 /// False for the beginning of JSON or of a YAML list, for UTF-16, and for invisible characters.
 bool is_plain_key(std::string_view key) noexcept {
-  return !key.empty() && key.find_first_of("{[\"'-") != 0 &&
+  return !key.empty() && !std::string_view{"{[\"'-"}.contains(key.front()) &&
          std::all_of(key.begin(), key.end(), [](char c) { return c >= ' ' && c <= '~'; });
 }
 
@@ -23,6 +23,8 @@ bool is_plain_key(std::string_view key) noexcept {
 
 troupe::result<text_fields> text_fields::parse(std::string_view text) {
   text_fields result;
+  constexpr std::size_t assignment_fields = 16;
+  result.fields_.reserve(assignment_fields);
   text = troupe::without_byte_order_mark(text);
   text.remove_prefix(std::min(text.find_first_not_of(" \t\r\n"), text.size()));
   while (!text.empty()) {
@@ -51,9 +53,9 @@ troupe::result<text_fields> text_fields::parse(std::string_view text) {
 }
 
 std::string_view text_fields::text(std::string_view key) const noexcept {
-  const auto found = std::find_if(fields_.begin(), fields_.end(),
-                                  [&](const auto& one) { return same_key(one.first, key); });
-  return found == fields_.end() ? std::string_view{} : found->second;
+  for (const auto& [name, value] : fields_)
+    if (name.size() == key.size() && same_key(name, key)) return value;
+  return {};
 }
 
 bool text_fields::boolean(std::string_view key, bool& to) const noexcept {
@@ -70,7 +72,7 @@ bool text_fields::boolean(std::string_view key, bool& to) const noexcept {
 
 bool same_key(std::string_view a, std::string_view b) noexcept {
   return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](char x, char y) { return folded(x) == folded(y); });
+                    [](char x, char y) { return x == y || folded(x) == folded(y); });
 }
 
 std::vector<std::string_view> split_list(std::string_view text) {
