@@ -17,13 +17,11 @@ char* write_with_length(char* to, std::string_view text) {
   return to + text.copy(to, text.size());
 }
 
-bool take_with_length(std::string_view& bytes, std::string_view& text) {
-  if (bytes.empty()) return false;
-  const std::size_t length = static_cast<unsigned char>(bytes.front());
-  if (length >= bytes.size()) return false;
-  text = bytes.substr(1, length);
-  bytes.remove_prefix(1 + length);
-  return true;
+/// Returns the offset behind the text whose length is at `offset`. It exceeds the size of `bytes`
+/// if they lack the length or a part of the text.
+std::size_t offset_after_text(std::string_view bytes, std::size_t offset) {
+  if (offset >= bytes.size()) return bytes.size() + 1;
+  return offset + 1 + static_cast<unsigned char>(bytes[offset]);
 }
 
 /// For valid bytes, in which `offset` is that of a length.
@@ -78,15 +76,14 @@ bool index_entries::assign(std::string_view stored) {
   constexpr std::size_t small_entry_bytes = 16;
   offsets_.reserve(stored.size() / small_entry_bytes);
   std::string_view previous;
-  for (auto rest = stored; !rest.empty();) {
-    offsets_.push_back(stored.size() - rest.size());
-    std::string_view key, value;
-    if (!take_with_length(rest, key) || !take_with_length(rest, value) ||
-        (size() > 1 && key <= previous)) {
+  for (std::size_t offset = 0; offset < stored.size();) {
+    const auto end = offset_after_text(stored, offset_after_text(stored, offset));
+    if (end > stored.size() || (offset > 0 && text_at_offset(stored, offset) <= previous)) {
       offsets_.clear();
       return false;
     }
-    previous = key;
+    previous = text_at_offset(stored, offset);
+    offsets_.push_back(std::exchange(offset, end));
   }
   bytes_.reserve(stored.size() + 8 * small_entry_bytes);  // A new entry then needs no copy.
   bytes_ = stored;
