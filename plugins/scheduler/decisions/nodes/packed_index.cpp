@@ -21,7 +21,8 @@ std::string chunk_name_of(std::string_view bound) {
 
 std::optional<std::string> bound_of_chunk(const std::string& name) {
   if (name == unbounded_chunk) return no_chunk_bound;
-  return troupe::is_lower_hex(name) ? troupe::from_hex(name) : std::nullopt;
+  const auto is_upper_case = [](char digit) { return digit >= 'A' && digit <= 'F'; };
+  return std::ranges::any_of(name, is_upper_case) ? std::nullopt : troupe::from_hex(name);
 }
 
 }  // namespace
