@@ -117,9 +117,9 @@ const planted_bug operating_bugs[] = {
      }},
     {"ordered index has all children",
      [](victim& tree) {
-       (void)tree.pending.children_after("/dir", "", 1);
+       (void)tree.pending.children_after("/dir", &tree.at("/dir"), "", 1);
        tree.nodes.insert(tree.at("/dir"), "c", node_kind::persistent, 0);
-       (void)tree.pending.children_after("/dir", "", 1);
+       (void)tree.pending.children_after("/dir", &tree.at("/dir"), "", 1);
      }},
     {"only an existing child",
      [](victim& tree) { draft_deletion(tree.pending, "/leaf/x", tree.pending.look("/leaf/x")); }},

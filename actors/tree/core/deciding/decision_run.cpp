@@ -73,10 +73,12 @@ std::vector<std::string> decision_run::sample_children(std::string_view path) {
 
 std::vector<std::string> decision_run::children_after(std::string_view path, std::string_view after,
                                                       std::size_t limit) {
-  const auto count = std::min(limit, static_cast<std::size_t>(look(path).num_children));
+  const auto* const parent = finder_.find(path);
+  const auto children = static_cast<std::size_t>(pending_.look(path, parent).num_children);
+  const auto count = std::min(limit, children);
   spend(1 + count);
-  if (const auto* const parent = finder_.find(path)) require_index(*parent);
-  return pending_.children_after(path, after, count);
+  if (parent != nullptr) require_index(*parent);
+  return pending_.children_after(path, parent, after, count);
 }
 
 /// Handlers already let `decision_over_budget` pass from any call, also those of released plugins.

@@ -139,8 +139,9 @@ public:
                                                            const node* committed) const;
   /// The bare names of the node's children as the draft sees them, sorted.
   [[nodiscard]] std::vector<std::string> children_of(std::string_view path) const;
-  /// The first `limit` of those names that sort after `after`.
-  [[nodiscard]] std::vector<std::string> children_after(std::string_view path,
+  /// The first `limit` of those names that sort after `after`. `parent` is the committed node at
+  /// `path`, or null if there is none.
+  [[nodiscard]] std::vector<std::string> children_after(std::string_view path, const node* parent,
                                                         std::string_view after,
                                                         std::size_t limit) const;
 

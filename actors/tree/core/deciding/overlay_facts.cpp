@@ -79,8 +79,8 @@ std::vector<std::string> overlay::children_of(std::string_view path) const {
   return names;
 }
 
-std::vector<std::string> overlay::children_after(std::string_view path, std::string_view after,
-                                                 std::size_t limit) const {
+std::vector<std::string> overlay::children_after(std::string_view path, const node* parent,
+                                                 std::string_view after, std::size_t limit) const {
   std::vector<std::string_view> found;
   const auto known = nodes_.find(path);
   const pending_node* const first = known == nodes_.end() ? nullptr : (*known)->first_child;
@@ -98,7 +98,6 @@ std::vector<std::string> overlay::children_after(std::string_view path, std::str
     const auto child = nodes_.find(std::string_view{child_path});
     return child != nodes_.end() && (*child)->parent != nullptr;
   };
-  const node* const parent = committed_.find(path);
   if (parent && committed_.nodes().first_child(*parent)) {
     const auto& names = committed_.order().of(*parent);
     TROUPE_CHECK(std::cmp_equal(names.size(), committed_.nodes().num_children(*parent)),
