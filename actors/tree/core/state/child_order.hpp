@@ -25,7 +25,7 @@ public:
   using names = absl::btree_set<std::string_view>;
 
   /// The names that one decision may sort, and that one step sorts. Each takes up to a microsecond.
-  static constexpr std::size_t names_per_decision = 8192, names_per_step = 1024;
+  static constexpr std::size_t names_per_decision = 2048, names_per_step = 1024;
 
   explicit child_order(const node_store& nodes) : nodes_(nodes) {}
 
