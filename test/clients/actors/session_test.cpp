@@ -66,7 +66,6 @@ TEST_CASE("session actor: answers the requests of shipped and third-party recipe
   consumer.expect(acquire_lock({}));
   CHECK(consumer.expect_error(acquire_lock({})).is(locks::refusal_kind::busy));
   CHECK(consumer.expect_error(queues::put{.queue = "q", .mount = "/none"}).is(fault::no_node));
-  CHECK_FALSE(consumer.expect_error(recipes::barrier::join{.group = "crew"}).message.empty());
 }
 
 TEST_CASE("session actor: a request without a mount finds its recipe") {
@@ -78,8 +77,12 @@ TEST_CASE("session actor: a request without a mount finds its recipe") {
                                      "  guards: { type: recipe.lock, mount: /guards }\n"
                                      "  news: { type: recipe.topic, mount: /news }\n"
                                      "  feeds: { type: recipe.topic, mount: /feeds }\n"
-                                     "plugins: [ lock, queue, topic ]\n"};
+                                     "  meetings: { type: recipe.barrier, mount: /meetings }\n"
+                                     "plugins: [ lock, queue, topic, barrier ]\n"};
   test_actor actor{server};
+  // This plugin has no DEFAULT_COMPONENT.
+  CHECK(actor.expect(recipes::barrier::join{.group = "crew", .member = "ann"}).size == 1);
+  CHECK(actor.expect(znodes::exists{.path = "/meetings/crew"}).stat.has_value());
   actor.expect(queues::put{.queue = "q", .data = "tea"});
   CHECK(actor.expect(queues::take{.queue = "q", .mount = "/work"}).messages.size() == 1);
   actor.expect(locks::acquire{.locks = {{.path = "/guards/a"}}});
@@ -245,6 +248,24 @@ TEST_CASE("session actor: a thread of an embedding application uses the same str
   CHECK(thread.call(znodes::get{.path = "/none"}).error().is(fault::no_node));
   REQUIRE(thread.close_session().ok());
   CHECK(thread.call(znodes::get{.path = "/"}).error().is(fault::session_lost));
+}
+
+TEST_CASE("a client's listener can drop the lock of a lost session") {
+  recipe_server server{each_route()};
+  std::optional<lock_handle> held;
+  test::signal dropped;
+  const auto drop_if_lost = [&](client::session_state state) {
+    if (state != client::session_state::lost) return;
+    held.reset();
+    dropped.set();
+  };
+  blocking_client holder{server.servers, {.on_state = drop_if_lost}, milliseconds{4'000}};
+  auto granted = holder.lock("a");
+  REQUIRE(granted.ok());
+  held.emplace(*std::move(granted));
+  REQUIRE(holder.id());  // Also orders the write to `held` before the listener.
+  CHECK(server.deployment.stop().clean);
+  CHECK(dropped.wait());
 }
 
 }  // namespace

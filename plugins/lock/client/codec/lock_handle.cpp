@@ -68,9 +68,13 @@ lock_handle& lock_handle::operator=(lock_handle&& other) noexcept {
 }
 
 lock_handle::~lock_handle() {
-  // The session of a forked child counts as closed, and the lock stays the parent's.
   const auto through = session_.lock();
-  if (through && through->state() != client::session_state::closed) std::ignore = release();
+  if (!through) return;
+  // A listener may drop the handle of a lost session, and a call would throw on its thread.
+  // The session of a forked child counts as closed, and the lock stays the parent's.
+  const auto state = through->state();
+  if (state != client::session_state::lost && state != client::session_state::closed)
+    std::ignore = release();
 }
 
 call_result<void> lock_handle::release() {
