@@ -4,7 +4,6 @@
 #include <cstdlib>
 #include <ctime>
 
-#include "core/cron/dates.hpp"
 #include "zone_files.hpp"
 
 using namespace scheduler;
@@ -84,18 +83,6 @@ TEST_CASE("the clocks change in Berlin, also in the year 2100", "[zone]") {
   CHECK(summer.end == at(2026, 10, 25, 1));
   CHECK(here.at(at(2100, 7, 1)).offset == 7200);
   CHECK(here.at(at(2100, 12, 1)).offset == 3600);
-}
-
-TEST_CASE("a local time is written as Abseil writes it", "[zone]") {
-  for (const auto& name : names) {
-    const auto here = zone(name);
-    for (const int year : {-1, 7, 1850, 1969, 2026, 9999, 10'000}) {
-      const auto time_ms = (at(year, 11, 23, 4, 5, 59) * 1'000) + 999;
-      const auto moment = absl::FromUnixMillis(time_ms);
-      CHECK(local_time_text(here, time_ms) ==
-            absl::FormatTime("%E4Y-%m-%dT%H:%M:%S%Ez", moment, here.rules()));
-    }
-  }
 }
 
 TEST_CASE("a file that is no zone is refused with a reason", "[zone]") {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cstdlib>
 
 #include <absl/time/time.h>
 
@@ -19,27 +18,7 @@ std::chrono::seconds whole_seconds(std::int64_t time_ms) {
 }  // namespace
 
 std::string local_time_text(const time_zone& zone, std::int64_t time_ms) {
-  const auto time = absl::FromUnixMillis(time_ms);
-  const auto local = zone.rules().At(time);
-  if (local.cs.year() < 0 || local.cs.year() > 9999)
-    return absl::FormatTime("%E4Y-%m-%dT%H:%M:%S%Ez", time, zone.rules());
-  // Every assignment has such a text, and `FormatTime` is several times slower.
-  const int year = static_cast<int>(local.cs.year()), offset_minutes = local.offset / 60;
-  std::string text = offset_minutes < 0 ? "yyyy-mm-ddThh:mm:ss-hh:mm" : "yyyy-mm-ddThh:mm:ss+hh:mm";
-  const auto put_two_digits = [&text](std::size_t position, int number) {
-    text[position] = static_cast<char>('0' + (number / 10));
-    text[position + 1] = static_cast<char>('0' + (number % 10));
-  };
-  put_two_digits(0, year / 100);
-  put_two_digits(2, year % 100);
-  put_two_digits(5, local.cs.month());
-  put_two_digits(8, local.cs.day());
-  put_two_digits(11, local.cs.hour());
-  put_two_digits(14, local.cs.minute());
-  put_two_digits(17, local.cs.second());
-  put_two_digits(20, std::abs(offset_minutes) / 60);
-  put_two_digits(23, std::abs(offset_minutes) % 60);
-  return text;
+  return absl::FormatTime("%E4Y-%m-%dT%H:%M:%S%Ez", absl::FromUnixMillis(time_ms), zone.rules());
 }
 
 std::string local_date_text(const time_zone& zone, std::int64_t time_ms) {
