@@ -43,7 +43,7 @@ func (c Groups) Delete(ctx context.Context, p GroupsDeleteParams) error {
 }
 
 // DeleteState: Deletes a key's state and alarm. A running entity of that key stops at its next
-// save.
+// save. The messages to and from the key stay.
 func (c Groups) DeleteState(ctx context.Context, p GroupsDeleteStateParams) error {
 	return Do(ctx, c.Caller, c.route("delete_state", false), p)
 }
@@ -52,6 +52,13 @@ func (c Groups) DeleteState(ctx context.Context, p GroupsDeleteStateParams) erro
 // partitions.
 func (c Groups) Describe(ctx context.Context, p GroupsDescribeParams) (GroupsDescribeResult, error) {
 	return Send[GroupsDescribeResult](ctx, c.Caller, c.route("describe", false), p)
+}
+
+// DropMessage: Removes a key's first message, so that its next one is delivered. Fails with
+// `no_node` if there is none, or if `id` is given and differs. The key's owner passes its `token`,
+// and then needs only the permission to write.
+func (c Groups) DropMessage(ctx context.Context, p GroupsDropMessageParams) (GroupsDropMessageResult, error) {
+	return Send[GroupsDropMessageResult](ctx, c.Caller, c.route("drop_message", false), p)
 }
 
 // Join: Makes the caller a member until `leave` or the end of its session, and creates a missing
@@ -113,6 +120,15 @@ func (c Groups) Report(ctx context.Context, p GroupsReportParams) error {
 	return Do(ctx, c.Caller, c.route("report", true), p)
 }
 
+// SaveAndSend: Does what `save_state` does. The same transaction removes the key's message
+// `handled`, stores `messages` for keys of durable groups, and hands `writes` to other recipes, all
+// with the caller's rights. Fails with `bad_version` unless `handled` is zero or the key's first
+// message. After a removal, `deliveries` has the key's next message, as if from `take_messages`. A
+// call has at most 100 messages and writes, with 256 KiB in all. It needs feature level 9.
+func (c Groups) SaveAndSend(ctx context.Context, p GroupsSaveAndSendParams) (GroupsSaveAndSendResult, error) {
+	return Send[GroupsSaveAndSendResult](ctx, c.Caller, c.route("save_and_send", false), p)
+}
+
 // SaveState: Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the
 // key's partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces
 // the state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes it. A key with
@@ -128,6 +144,13 @@ func (c Groups) SaveState(ctx context.Context, p GroupsSaveStateParams) (GroupsS
 // never waits.
 func (c Groups) TakeAlarms(ctx context.Context, p GroupsTakeAlarmsParams) (GroupsTakeAlarmsResult, error) {
 	return Send[GroupsTakeAlarmsResult](ctx, c.Caller, c.route("take_alarms", false), p)
+}
+
+// TakeMessages: Returns the first message of up to `limit` keys, as `take_alarms` returns alarms.
+// Each is due again after a backoff, until it is removed. If none is due, the call waits for a new
+// message, but not for a repetition, so wait no longer than the last `next_ms`.
+func (c Groups) TakeMessages(ctx context.Context, p GroupsTakeMessagesParams) (GroupsTakeMessagesResult, error) {
+	return Send[GroupsTakeMessagesResult](ctx, c.Caller, c.route("take_messages", false), p)
 }
 
 // Verify: Fails with `fenced` unless `token` is that of the partition's current owner.
@@ -234,6 +257,20 @@ type GroupsDescribeResult struct {
 	Unowned int64 `json:"unowned"`
 	// The number of the current view; zero if there is none yet.
 	View int64 `json:"view"`
+}
+
+type GroupsDropMessageParams struct {
+	Group string  `json:"group"`
+	ID    *uint64 `json:"id,omitempty"`
+	Key   []byte  `json:"key"`
+	Token *uint64 `json:"token,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type GroupsDropMessageResult struct {
+	ID     uint64 `json:"id"`
+	Sender string `json:"sender"`
 }
 
 type GroupsJoinParams struct {
@@ -350,6 +387,57 @@ type GroupsReportParams struct {
 	Unreachable []string `json:"unreachable,omitempty"`
 }
 
+type GroupsSaveAndSendParams struct {
+	EndsAlarm *bool                   `json:"ends_alarm,omitempty"`
+	Group     string                  `json:"group"`
+	Handled   *uint64                 `json:"handled,omitempty"`
+	Key       []byte                  `json:"key"`
+	Messages  []GroupsOutgoingMessage `json:"messages,omitempty"`
+	SetsState *bool                   `json:"sets_state,omitempty"`
+	State     []byte                  `json:"state,omitempty"`
+	Token     uint64                  `json:"token"`
+	Version   *uint64                 `json:"version,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+	// Default: -1.
+	WakeAfterMs *int64              `json:"wake_after_ms,omitempty"`
+	Writes      []GroupsRecipeWrite `json:"writes,omitempty"`
+}
+
+type GroupsOutgoingMessage struct {
+	Content []byte `json:"content,omitempty"`
+	// The receiver's group. Empty for the sender's.
+	Group string `json:"group,omitempty"`
+	Key   []byte `json:"key,omitempty"`
+}
+
+type GroupsRecipeWrite struct {
+	Data []byte `json:"data,omitempty"`
+	// The key of a job's run. If it is empty, the run gets a new key.
+	Key string `json:"key,omitempty"`
+	// The mount of the queues, the topics or the scheduler. That recipe must have `type`.
+	Recipe string `json:"recipe,omitempty"`
+	// The queue, the topic or the job.
+	Target string `json:"target,omitempty"`
+	// `recipe.queue`, `recipe.topic` or `recipe.scheduler`.
+	Type string `json:"type,omitempty"`
+}
+
+type GroupsSaveAndSendResult struct {
+	Alarm      uint64           `json:"alarm"`
+	Deliveries []GroupsDelivery `json:"deliveries"`
+	Version    uint64           `json:"version"`
+}
+
+type GroupsDelivery struct {
+	Content []byte `json:"content"`
+	// Grows with each message to this key.
+	ID  uint64 `json:"id"`
+	Key []byte `json:"key"`
+	// The sender's group and the start of its key, for logs.
+	Sender string `json:"sender"`
+}
+
 type GroupsSaveStateParams struct {
 	EndsAlarm *bool   `json:"ends_alarm,omitempty"`
 	Group     string  `json:"group"`
@@ -388,6 +476,21 @@ type GroupsAlarm struct {
 	// Identifies the alarm: the version of the save that has set it.
 	Alarm uint64 `json:"alarm"`
 	Key   []byte `json:"key"`
+}
+
+type GroupsTakeMessagesParams struct {
+	Grants []GroupsGrant `json:"grants,omitempty"`
+	Group  string        `json:"group"`
+	// Default: 100.
+	Limit *int64 `json:"limit,omitempty"`
+	// How long the call may wait, in milliseconds. Default: 0.
+	WaitMs int64 `json:"wait_ms,omitempty"`
+}
+
+type GroupsTakeMessagesResult struct {
+	Deliveries []GroupsDelivery `json:"deliveries"`
+	// Default: -1.
+	NextMs int64 `json:"next_ms"`
 }
 
 type GroupsVerifyParams struct {

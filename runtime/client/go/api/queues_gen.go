@@ -71,8 +71,10 @@ func (c Queues) List(ctx context.Context, p QueuesListParams) (QueuesListResult,
 	return Send[QueuesListResult](ctx, c.Caller, c.route("list", false), p)
 }
 
-// Nack: Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
-// with `permanent`, the message becomes a dead letter instead.
+// Nack: Returns a message to the queue after `delay_ms`; 0 means at once. With -1, or without a
+// delay in JSON, it backs off: the delay doubles with each delivery, from 1 second to about 4
+// minutes. After the mount's `max_deliveries`, or with `permanent`, it becomes a dead letter
+// instead.
 func (c Queues) Nack(ctx context.Context, p QueuesNackParams) (QueuesNackResult, error) {
 	return Send[QueuesNackResult](ctx, c.Caller, c.route("nack", false), p)
 }

@@ -176,20 +176,27 @@ func (c Tasks) ListWorkers(ctx context.Context, p TasksListWorkersParams) (Tasks
 }
 
 // Poll: Returns all assignments of the worker, as soon as their names differ from `known`, one of
-// them is cancelled, or the wait times out. A new one may have the `details` of its task.
+// them is cancelled, or the wait times out. A new one may have the `details` of its task. A worker
+// with many tasks also gets a `cursor`. A call that passes it instead of `known` returns only the
+// new and changed assignments, and the names of the `removed` ones. After an empty `cursor`, pass
+// `known` again.
 func (c Tasks) Poll(ctx context.Context, p TasksPollParams) (TasksPollResult, error) {
 	return Send[TasksPollResult](ctx, c.Caller, c.route("poll", true), p)
 }
 
 // ReadLog: Returns the stored end of an attempt's stdout and stderr, from the byte `offset` on.
 // Attempt 0 is the newest one. To follow a log, call again twice a second with the returned
-// `attempt`, and with `next_offset` as `offset`, until `complete` is true.
+// `attempt`, and with `next_offset` as `offset`, until `complete` is true. `more_pages` has the
+// first page of the newest attempt for the first of `more_tasks`, as many as fit into the reply.
 func (c Tasks) ReadLog(ctx context.Context, p TasksReadLogParams) (TasksReadLogResult, error) {
 	return Send[TasksReadLogResult](ctx, c.Caller, c.route("read_log", false), p)
 }
 
 // ReadResults: Returns the outcome of `task`, or else of the only final task, for each of up to
-// 1,000 runs. It does not wait.
+// 1,000 runs. It does not wait. With `items`, it takes one run, and returns an outcome for each
+// item of a fanned-out task, or one for any other task. A page omits the first `offset` of `total`
+// outcomes. A missing run or task ends the page, and fails the call that begins with it. With
+// `upstream`, the run may be active, and a task that has not succeeded has an empty result.
 func (c Tasks) ReadResults(ctx context.Context, p TasksReadResultsParams) (TasksReadResultsResult, error) {
 	return Send[TasksReadResultsResult](ctx, c.Caller, c.route("read_results", false), p)
 }
@@ -247,14 +254,15 @@ func (c Tasks) SetPool(ctx context.Context, p TasksSetPoolParams) error {
 // parameters than the given ones. `started` reports that this call, or an earlier attempt of it,
 // has created the run, and `reused_key` that an earlier run had the key. Unless `now` is set, the
 // run waits its turn under the job's `overlap`; `waiting` says why. A task of the job sets
-// `from_task`, which means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9,
-// highest first, replaces the priorities of the run's tasks. The job's `parameters` replace omitted
-// ones, and `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set,
-// so set it whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
-// `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
-// `labels` are added to those of the run's tasks, and `costs` replace theirs. For `patience_ms`
-// after the run is due, only the workers with its lowest stated cost get its tasks. The call fails
-// with `job_full` if the job's waiting runs have 32 other such placements.
+// `from_task`, which means `now` unless the job's `overlap` is `allow`. Over HTTP, the header
+// Troupe-Task does that. A `priority` from 0 to 9, highest first, replaces the priorities of the
+// run's tasks. The job's `parameters` replace omitted ones, and `used_default` reports that. Empty
+// ones count as omitted unless `allow_empty` is set, so set it whenever you pass `parameters`. The
+// run starts no earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's
+// backlog, the runs of each `tenant` take turns. `labels` are added to those of the run's tasks,
+// and `costs` replace theirs. For `patience_ms` after the run is due, only the workers with its
+// lowest stated cost get its tasks. The call fails with `job_full` if the job's waiting runs have
+// 32 other such placements.
 func (c Tasks) StartRun(ctx context.Context, p TasksStartRunParams) (TasksStartRunResult, error) {
 	return Send[TasksStartRunResult](ctx, c.Caller, c.route("start_run", false), p)
 }
@@ -309,7 +317,7 @@ type TasksAwaitRunsResult struct {
 }
 
 type TasksEndedRun struct {
-	// Its state and result. If this is absent, call `describe_task`.
+	// Retired: see `outcome`.
 	Details *TasksTaskDetails `json:"details"`
 	Job     string            `json:"job"`
 	// That of the only final task. If it is absent, call `read_results`.
@@ -318,18 +326,7 @@ type TasksEndedRun struct {
 	Run string `json:"run"`
 	// Absent if the run is missing or unreadable; `describe_run` says why.
 	Summary *TasksRunFacts `json:"summary"`
-	// The only final task of a successful run, if `details` is set.
-	Task string `json:"task"`
-}
-
-type TasksOutcome struct {
-	Code TasksOutcomeCode `json:"code"`
-	// With `run_failed`, the error of the task's last attempt.
-	Error string `json:"error"`
-	// For people. It explains every code but `ok`.
-	Message string `json:"message"`
-	Result  []byte `json:"result"`
-	// The task that has the result or the error, if there is one.
+	// Retired: see `outcome`.
 	Task string `json:"task"`
 }
 
@@ -377,6 +374,18 @@ type TasksTaskDetails struct {
 	WorkerGraceMs int64 `json:"worker_grace_ms"`
 	// The kind of worker that the task needs: shell or handler.
 	WorkerKind string `json:"worker_kind"`
+}
+
+// TasksOutcome: A task's result, or the reason why there is none.
+type TasksOutcome struct {
+	Code TasksOutcomeCode `json:"code"`
+	// With `run_failed`, the error of the task's last attempt.
+	Error string `json:"error"`
+	// For people. It explains every code but `ok`.
+	Message string `json:"message"`
+	Result  []byte `json:"result"`
+	// The task that has the result or the error, if there is one.
+	Task string `json:"task"`
 }
 
 type TasksRunFacts struct {
@@ -1033,14 +1042,29 @@ type TasksAssignment struct {
 }
 
 type TasksReadLogParams struct {
-	Attempt *int64  `json:"attempt,omitempty"`
-	Job     string  `json:"job"`
-	Offset  *uint64 `json:"offset,omitempty"`
-	Run     string  `json:"run"`
-	Task    string  `json:"task"`
+	Attempt   *int64   `json:"attempt,omitempty"`
+	Job       string   `json:"job"`
+	MoreTasks []string `json:"more_tasks,omitempty"`
+	Offset    *uint64  `json:"offset,omitempty"`
+	Run       string   `json:"run"`
+	Task      string   `json:"task"`
 }
 
 type TasksReadLogResult struct {
+	// 0 if the task has had no attempt yet.
+	Attempt int64 `json:"attempt"`
+	// The attempt has ended, or the task has ended without an attempt.
+	Complete  bool           `json:"complete"`
+	MorePages []TasksLogPage `json:"more_pages"`
+	// Where `text` ends.
+	NextOffset uint64 `json:"next_offset"`
+	// Where `text` starts. If this exceeds the request, bytes are lost.
+	Offset uint64 `json:"offset"`
+	// At most 64 KiB. Escape its control characters before showing it.
+	Text string `json:"text"`
+}
+
+type TasksLogPage struct {
 	// 0 if the task has had no attempt yet.
 	Attempt int64 `json:"attempt"`
 	// The attempt has ended, or the task has ended without an attempt.
@@ -1248,6 +1272,17 @@ type TasksStartRunsResult struct {
 	Started   []bool   `json:"started"`
 }
 
+type TasksOutcomeCode string
+
+const (
+	TasksOutcomeCodeOk               TasksOutcomeCode = "ok"
+	TasksOutcomeCodeActive           TasksOutcomeCode = "active"
+	TasksOutcomeCodeRunFailed        TasksOutcomeCode = "run_failed"
+	TasksOutcomeCodeRunCancelled     TasksOutcomeCode = "run_cancelled"
+	TasksOutcomeCodeNoResult         TasksOutcomeCode = "no_result"
+	TasksOutcomeCodeIncompleteResult TasksOutcomeCode = "incomplete_result"
+)
+
 type TasksRunFactsState string
 
 const (
@@ -1330,17 +1365,6 @@ const (
 	TasksListRunsParamsStateSucceeded TasksListRunsParamsState = "succeeded"
 	TasksListRunsParamsStateFailed    TasksListRunsParamsState = "failed"
 	TasksListRunsParamsStateCancelled TasksListRunsParamsState = "cancelled"
-)
-
-type TasksOutcomeCode string
-
-const (
-	TasksOutcomeCodeOk               TasksOutcomeCode = "ok"
-	TasksOutcomeCodeActive           TasksOutcomeCode = "active"
-	TasksOutcomeCodeRunFailed        TasksOutcomeCode = "run_failed"
-	TasksOutcomeCodeRunCancelled     TasksOutcomeCode = "run_cancelled"
-	TasksOutcomeCodeNoResult         TasksOutcomeCode = "no_result"
-	TasksOutcomeCodeIncompleteResult TasksOutcomeCode = "incomplete_result"
 )
 
 type TasksReportState string

@@ -36,7 +36,10 @@ export class Groups {
     return this.#target.recipe("delete", params, undefined, options);
   }
 
-  /** Deletes a key's state and alarm. A running entity of that key stops at its next save. */
+  /**
+   * Deletes a key's state and alarm. A running entity of that key stops at its next save. The
+   * messages to and from the key stay.
+   */
   deleteState(params: DeleteStateParams, options?: api.CallOptions): Promise<void> {
     return this.#target.recipe("delete_state", params, undefined, options);
   }
@@ -46,6 +49,15 @@ export class Groups {
    */
   describe(params: DescribeParams, options?: api.CallOptions): Promise<DescribeResult> {
     return this.#target.recipe("describe", params, shapeOfDescribeResult, options);
+  }
+
+  /**
+   * Removes a key's first message, so that its next one is delivered. Fails with `no_node` if there
+   * is none, or if `id` is given and differs. The key's owner passes its `token`, and then needs
+   * only the permission to write.
+   */
+  dropMessage(params: DropMessageParams, options?: api.CallOptions): Promise<DropMessageResult> {
+    return this.#target.recipe("drop_message", params, shapeOfDropMessageResult, options);
   }
 
   /**
@@ -120,6 +132,17 @@ export class Groups {
   }
 
   /**
+   * Does what `save_state` does. The same transaction removes the key's message `handled`, stores
+   * `messages` for keys of durable groups, and hands `writes` to other recipes, all with the
+   * caller's rights. Fails with `bad_version` unless `handled` is zero or the key's first message.
+   * After a removal, `deliveries` has the key's next message, as if from `take_messages`. A call
+   * has at most 100 messages and writes, with 256 KiB in all. It needs feature level 9.
+   */
+  saveAndSend(params: SaveAndSendParams, options?: api.CallOptions): Promise<SaveAndSendResult> {
+    return this.#target.recipe("save_and_send", params, shapeOfSaveAndSendResult, options);
+  }
+
+  /**
    * Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the key's
    * partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces the
    * state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes it. A key with an
@@ -138,6 +161,15 @@ export class Groups {
    */
   takeAlarms(params: TakeAlarmsParams, options?: api.CallOptions): Promise<TakeAlarmsResult> {
     return this.#target.recipe("take_alarms", params, shapeOfTakeAlarmsResult, options);
+  }
+
+  /**
+   * Returns the first message of up to `limit` keys, as `take_alarms` returns alarms. Each is due
+   * again after a backoff, until it is removed. If none is due, the call waits for a new message,
+   * but not for a repetition, so wait no longer than the last `next_ms`.
+   */
+  takeMessages(params: TakeMessagesParams, options?: api.CallOptions): Promise<TakeMessagesResult> {
+    return this.#target.recipe("take_messages", params, shapeOfTakeMessagesResult, options);
   }
 
   /** Fails with `fenced` unless `token` is that of the partition's current owner. */
@@ -197,6 +229,15 @@ export interface DeleteStateParams {
 
 export interface DescribeParams {
   group: string;
+}
+
+export interface DropMessageParams {
+  group: string;
+  id?: bigint;
+  key: api.Bytes;
+  token?: bigint;
+  /** How long the call may wait, in milliseconds. Default: 0. */
+  wait_ms?: number;
 }
 
 export interface JoinParams {
@@ -262,6 +303,42 @@ export interface ReportParams {
   unreachable?: string[];
 }
 
+export interface SaveAndSendParams {
+  ends_alarm?: boolean;
+  group: string;
+  handled?: bigint;
+  key: api.Bytes;
+  messages?: OutgoingMessage[];
+  sets_state?: boolean;
+  state?: api.Bytes;
+  token: bigint;
+  version?: bigint;
+  /** How long the call may wait, in milliseconds. Default: 0. */
+  wait_ms?: number;
+  /** Default: -1. */
+  wake_after_ms?: number;
+  writes?: RecipeWrite[];
+}
+
+export interface OutgoingMessage {
+  content?: api.Bytes;
+  /** The receiver's group. Empty for the sender's. */
+  group?: string;
+  key?: api.Bytes;
+}
+
+export interface RecipeWrite {
+  data?: api.Bytes;
+  /** The key of a job's run. If it is empty, the run gets a new key. */
+  key?: string;
+  /** The mount of the queues, the topics or the scheduler. That recipe must have `type`. */
+  recipe?: string;
+  /** The queue, the topic or the job. */
+  target?: string;
+  /** `recipe.queue`, `recipe.topic` or `recipe.scheduler`. */
+  type?: string;
+}
+
 export interface SaveStateParams {
   ends_alarm?: boolean;
   group: string;
@@ -277,6 +354,15 @@ export interface SaveStateParams {
 }
 
 export interface TakeAlarmsParams {
+  grants?: GrantInput[];
+  group: string;
+  /** Default: 100. */
+  limit?: number;
+  /** How long the call may wait, in milliseconds. Default: 0. */
+  wait_ms?: number;
+}
+
+export interface TakeMessagesParams {
   grants?: GrantInput[];
   group: string;
   /** Default: 100. */
@@ -357,6 +443,11 @@ export interface DescribeResult {
   view: number;
 }
 
+export interface DropMessageResult {
+  id: bigint;
+  sender: string;
+}
+
 export interface JoinResult {
   durable: boolean;
   guard_prefix: string;
@@ -408,6 +499,21 @@ export interface LoadStateResult {
   version: bigint;
 }
 
+export interface SaveAndSendResult {
+  alarm: bigint;
+  deliveries: Delivery[];
+  version: bigint;
+}
+
+export interface Delivery {
+  content: Buffer;
+  /** Grows with each message to this key. */
+  id: bigint;
+  key: Buffer;
+  /** The sender's group and the start of its key, for logs. */
+  sender: string;
+}
+
 export interface SaveStateResult {
   alarm: bigint;
   version: bigint;
@@ -423,6 +529,12 @@ export interface Alarm {
   /** Identifies the alarm: the version of the save that has set it. */
   alarm: bigint;
   key: Buffer;
+}
+
+export interface TakeMessagesResult {
+  deliveries: Delivery[];
+  /** Default: -1. */
+  next_ms: number;
 }
 
 export interface ViewsResult {
@@ -487,6 +599,8 @@ const shapeOfGrant: api.Shape = { token: "uint" };
 
 const shapeOfDescribeResult: api.Shape = { members: () => shapeOfMemberStatus };
 
+const shapeOfDropMessageResult: api.Shape = { id: "uint" };
+
 const shapeOfJoinResult: api.Shape = { incarnation: "uint" };
 
 const shapeOfListResult: api.Shape = { groups: () => shapeOfSummary };
@@ -499,11 +613,18 @@ const shapeOfStateSummary: api.Shape = { key: "bytes", version: "uint" };
 
 const shapeOfLoadStateResult: api.Shape = { alarm: "uint", state: "bytes", version: "uint" };
 
+const shapeOfSaveAndSendResult: api.Shape = { alarm: "uint", deliveries: () => shapeOfDelivery,
+  version: "uint" };
+
+const shapeOfDelivery: api.Shape = { content: "bytes", id: "uint", key: "bytes" };
+
 const shapeOfSaveStateResult: api.Shape = { alarm: "uint", version: "uint" };
 
 const shapeOfTakeAlarmsResult: api.Shape = { alarms: () => shapeOfAlarm };
 
 const shapeOfAlarm: api.Shape = { alarm: "uint", key: "bytes" };
+
+const shapeOfTakeMessagesResult: api.Shape = { deliveries: () => shapeOfDelivery };
 
 const shapeOfViewsResult: api.Shape = { views: () => shapeOfView };
 

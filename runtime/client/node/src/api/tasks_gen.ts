@@ -204,7 +204,10 @@ export class Tasks {
 
   /**
    * Returns all assignments of the worker, as soon as their names differ from `known`, one of them
-   * is cancelled, or the wait times out. A new one may have the `details` of its task.
+   * is cancelled, or the wait times out. A new one may have the `details` of its task. A worker
+   * with many tasks also gets a `cursor`. A call that passes it instead of `known` returns only the
+   * new and changed assignments, and the names of the `removed` ones. After an empty `cursor`, pass
+   * `known` again.
    */
   poll(params: PollParams, options?: api.CallOptions): Promise<PollResult> {
     return this.#target.recipe("poll", params, shapeOfPollResult, options);
@@ -213,13 +216,20 @@ export class Tasks {
   /**
    * Returns the stored end of an attempt's stdout and stderr, from the byte `offset` on. Attempt 0
    * is the newest one. To follow a log, call again twice a second with the returned `attempt`, and
-   * with `next_offset` as `offset`, until `complete` is true.
+   * with `next_offset` as `offset`, until `complete` is true. `more_pages` has the first page of
+   * the newest attempt for the first of `more_tasks`, as many as fit into the reply.
    */
   readLog(params: ReadLogParams, options?: api.CallOptions): Promise<ReadLogResult> {
     return this.#target.recipe("read_log", params, shapeOfReadLogResult, options);
   }
 
-  /** Returns outcomes. */
+  /**
+   * Returns the outcome of `task`, or else of the only final task, for each of up to 1,000 runs. It
+   * does not wait. With `items`, it takes one run, and returns an outcome for each item of a
+   * fanned-out task, or one for any other task. A page omits the first `offset` of `total`
+   * outcomes. A missing run or task ends the page, and fails the call that begins with it. With
+   * `upstream`, the run may be active, and a task that has not succeeded has an empty result.
+   */
   readResults(params: ReadResultsParams, options?: api.CallOptions): Promise<ReadResultsResult> {
     return this.#target.recipe("read_results", params, shapeOfReadResultsResult, options);
   }
@@ -290,14 +300,15 @@ export class Tasks {
    * the given ones. `started` reports that this call, or an earlier attempt of it, has created the
    * run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its
    * turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which
-   * means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first,
-   * replaces the priorities of the run's tasks. The job's `parameters` replace omitted ones, and
-   * `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set, so set it
-   * whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
-   * `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
-   * `labels` are added to those of the run's tasks, and `costs` replace theirs. For `patience_ms`
-   * after the run is due, only the workers with its lowest stated cost get its tasks. The call
-   * fails with `job_full` if the job's waiting runs have 32 other such placements.
+   * means `now` unless the job's `overlap` is `allow`. Over HTTP, the header Troupe-Task does that.
+   * A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. The job's
+   * `parameters` replace omitted ones, and `used_default` reports that. Empty ones count as omitted
+   * unless `allow_empty` is set, so set it whenever you pass `parameters`. The run starts no
+   * earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the
+   * runs of each `tenant` take turns. `labels` are added to those of the run's tasks, and `costs`
+   * replace theirs. For `patience_ms` after the run is due, only the workers with its lowest stated
+   * cost get its tasks. The call fails with `job_full` if the job's waiting runs have 32 other such
+   * placements.
    */
   startRun(params: StartRunParams, options?: api.CallOptions): Promise<StartRunResult> {
     return this.#target.recipe("start_run", params, shapeOfStartRunResult, options);
@@ -630,16 +641,17 @@ export interface ListWorkersParams {
 }
 
 export interface PollParams {
+  cursor?: string;
   known?: string[];
   /** How long the call may wait, in milliseconds. Default: 0. */
   wait_ms?: number;
   worker: string;
-  cursor?: string;
 }
 
 export interface ReadLogParams {
   attempt?: number;
   job: string;
+  more_tasks?: string[];
   offset?: bigint;
   run: string;
   task: string;
@@ -801,16 +813,17 @@ export interface AwaitRunsResult {
 }
 
 export interface EndedRun {
-  /** Its state and result. If this is absent, call `describe_task`. */
+  /** Retired: see `outcome`. */
   details?: TaskDetails;
   job: string;
+  /** That of the only final task. If it is absent, call `read_results`. */
+  outcome?: Outcome;
   /** The name as the caller has given it. */
   run: string;
   /** Absent if the run is missing or unreadable; `describe_run` says why. */
   summary?: RunFacts;
-  /** The only final task of a successful run, if `details` is set. */
+  /** Retired: see `outcome`. */
   task: string;
-  outcome?: Outcome;
 }
 
 export interface TaskDetails {
@@ -863,6 +876,18 @@ export interface TaskDetails {
   worker_kind: string;
 }
 
+/** A task's result, or the reason why there is none. */
+export interface Outcome {
+  code: OutcomeCode;
+  /** With `run_failed`, the error of the task's last attempt. */
+  error: string;
+  /** For people. It explains every code but `ok`. */
+  message: string;
+  result: Buffer;
+  /** The task that has the result or the error, if there is one. */
+  task: string;
+}
+
 export interface RunFacts {
   /** Only the run's summary is left, so it cannot be repaired. */
   archived: boolean;
@@ -911,14 +936,6 @@ export interface Placement {
 export interface Amount {
   amount: number;
   name: string;
-}
-
-export interface Outcome {
-  code: OutcomeCode;
-  error: string;
-  message: string;
-  result: Buffer;
-  task: string;
 }
 
 export interface CheckBackfillResult {
@@ -1413,6 +1430,20 @@ export interface ReadLogResult {
   attempt: number;
   /** The attempt has ended, or the task has ended without an attempt. */
   complete: boolean;
+  more_pages: LogPage[];
+  /** Where `text` ends. */
+  next_offset: bigint;
+  /** Where `text` starts. If this exceeds the request, bytes are lost. */
+  offset: bigint;
+  /** At most 64 KiB. Escape its control characters before showing it. */
+  text: string;
+}
+
+export interface LogPage {
+  /** 0 if the task has had no attempt yet. */
+  attempt: number;
+  /** The attempt has ended, or the task has ended without an attempt. */
+  complete: boolean;
   /** Where `text` ends. */
   next_offset: bigint;
   /** Where `text` starts. If this exceeds the request, bytes are lost. */
@@ -1475,12 +1506,6 @@ export interface StartRunsResult {
   started: boolean[];
 }
 
-export type RunFactsState =
-  | "active"
-  | "succeeded"
-  | "failed"
-  | "cancelled";
-
 export type OutcomeCode =
   | "ok"
   | "active"
@@ -1488,6 +1513,12 @@ export type OutcomeCode =
   | "run_cancelled"
   | "no_result"
   | "incomplete_result";
+
+export type RunFactsState =
+  | "active"
+  | "succeeded"
+  | "failed"
+  | "cancelled";
 
 export type JobFollowRule =
   | "all_success"
@@ -1563,18 +1594,18 @@ export type SetPoolParamsReset =
 const shapeOfAwaitRunsResult: api.Shape = { ended: () => shapeOfEndedRun };
 
 const shapeOfEndedRun: api.Shape = { details: () => shapeOfTaskDetails,
-  summary: () => shapeOfRunFacts, outcome: () => shapeOfOutcome };
+  outcome: () => shapeOfOutcome, summary: () => shapeOfRunFacts };
 
 const shapeOfTaskDetails: api.Shape = { item: "bytes", parameters: "bytes", payload: "bytes",
   progress: "bytes", result: "bytes" };
+
+const shapeOfOutcome: api.Shape = { result: "bytes" };
 
 const shapeOfRunFacts: api.Shape = { placement: () => shapeOfPlacement };
 
 const shapeOfPlacement: api.Shape = { costs: () => shapeOfAmount };
 
 const shapeOfAmount: api.Shape = {};
-
-const shapeOfOutcome: api.Shape = { result: "bytes" };
 
 const shapeOfCheckBackfillResult: api.Shape = { existing: () => shapeOfRunFacts };
 
@@ -1642,7 +1673,10 @@ const shapeOfPollResult: api.Shape = { assignments: () => shapeOfAssignment };
 const shapeOfAssignment: api.Shape = { details: () => shapeOfTaskDetails,
   env: () => shapeOfVariable, fence: "uint", item: "bytes", payload: "bytes", text: "bytes" };
 
-const shapeOfReadLogResult: api.Shape = { next_offset: "uint", offset: "uint" };
+const shapeOfReadLogResult: api.Shape = { more_pages: () => shapeOfLogPage, next_offset: "uint",
+  offset: "uint" };
+
+const shapeOfLogPage: api.Shape = { next_offset: "uint", offset: "uint" };
 
 const shapeOfReadResultsResult: api.Shape = { outcomes: () => shapeOfOutcome };
 

@@ -58,7 +58,8 @@ class Groups(_api.Calls[_api.CallerT]):
     @_api.method
     def delete_state(self, *, group: str, key: bytes,
                      wait_ms: int | None = None) -> _api.Request[None]:
-        """Deletes a key's state and alarm. A running entity of that key stops at its next save.
+        """Deletes a key's state and alarm. A running entity of that key stops at its next save. The
+        messages to and from the key stay.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
@@ -71,6 +72,19 @@ class Groups(_api.Calls[_api.CallerT]):
         partitions.
         """
         return _api.recipe(self, "describe", DescribeResult, {"group": group})
+
+    @_api.method
+    def drop_message(self, *, group: str, id: int | None = None, key: bytes,
+                     token: int | None = None,
+                     wait_ms: int | None = None) -> _api.Request[DropMessageResult]:
+        """Removes a key's first message, so that its next one is delivered. Fails with `no_node` if
+        there is none, or if `id` is given and differs. The key's owner passes its `token`, and then
+        needs only the permission to write.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "drop_message", DropMessageResult, {
+            "group": group, "id": id, "key": key, "token": token, "wait_ms": wait_ms})
 
     @_api.method
     def join(self, *, data: bytes | None = None, durable: bool | None = None,
@@ -167,6 +181,30 @@ class Groups(_api.Calls[_api.CallerT]):
             "stuck_keys": stuck_keys, "unreachable": unreachable}, needs_session=True)
 
     @_api.method
+    def save_and_send(self, *, ends_alarm: bool | None = None, group: str,
+                      handled: int | None = None, key: bytes,
+                      messages: Sequence[OutgoingMessage] | None = None,
+                      sets_state: bool | None = None, state: bytes | None = None, token: int,
+                      version: int | None = None, wait_ms: int | None = None,
+                      wake_after_ms: int | None = None,
+                      writes: Sequence[RecipeWrite] | None = None) -> _api.Request[SaveAndSendResult]:
+        """Does what `save_state` does. The same transaction removes the key's message `handled`,
+        stores `messages` for keys of durable groups, and hands `writes` to other recipes, all with
+        the caller's rights. Fails with `bad_version` unless `handled` is zero or the key's first
+        message. After a removal, `deliveries` has the key's next message, as if from
+        `take_messages`. A call has at most 100 messages and writes, with 256 KiB in all. It needs
+        feature level 9.
+
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        wake_after_ms: Default: -1.
+        """
+        return _api.recipe(self, "save_and_send", SaveAndSendResult, {
+            "ends_alarm": ends_alarm, "group": group, "handled": handled, "key": key,
+            "messages": messages, "sets_state": sets_state, "state": state, "token": token,
+            "version": version, "wait_ms": wait_ms, "wake_after_ms": wake_after_ms,
+            "writes": writes})
+
+    @_api.method
     def save_state(self, *, ends_alarm: bool | None = None, group: str, key: bytes,
                    sets_state: bool | None = None, state: bytes | None = None, token: int,
                    version: int | None = None, wait_ms: int | None = None,
@@ -198,6 +236,20 @@ class Groups(_api.Calls[_api.CallerT]):
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "take_alarms", TakeAlarmsResult, {
+            "grants": grants, "group": group, "limit": limit, "wait_ms": wait_ms})
+
+    @_api.method
+    def take_messages(self, *, grants: Sequence[Grant] | None = None, group: str,
+                      limit: int | None = None,
+                      wait_ms: int | None = None) -> _api.Request[TakeMessagesResult]:
+        """Returns the first message of up to `limit` keys, as `take_alarms` returns alarms. Each is
+        due again after a backoff, until it is removed. If none is due, the call waits for a new
+        message, but not for a repetition, so wait no longer than the last `next_ms`.
+
+        limit: Default: 100.
+        wait_ms: How long the call may wait, in milliseconds. Default: 0.
+        """
+        return _api.recipe(self, "take_messages", TakeMessagesResult, {
             "grants": grants, "group": group, "limit": limit, "wait_ms": wait_ms})
 
     @_api.method
@@ -295,6 +347,12 @@ class DescribeResult:
 
 
 @dataclass(frozen=True, kw_only=True)
+class DropMessageResult:
+    id: int
+    sender: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class JoinResult:
     durable: bool
     guard_prefix: str
@@ -358,6 +416,50 @@ class LoadStateResult:
 
 
 @dataclass(frozen=True, kw_only=True)
+class OutgoingMessage:
+    """
+    group: The receiver's group. Empty for the sender's.
+    """
+    content: bytes | None = None
+    group: str | None = None
+    key: bytes | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class RecipeWrite:
+    """
+    key: The key of a job's run. If it is empty, the run gets a new key.
+    recipe: The mount of the queues, the topics or the scheduler. That recipe must have `type`.
+    target: The queue, the topic or the job.
+    type: `recipe.queue`, `recipe.topic` or `recipe.scheduler`.
+    """
+    data: bytes | None = None
+    key: str | None = None
+    recipe: str | None = None
+    target: str | None = None
+    type: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class SaveAndSendResult:
+    alarm: int
+    deliveries: list[Delivery]
+    version: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Delivery:
+    """
+    id: Grows with each message to this key.
+    sender: The sender's group and the start of its key, for logs.
+    """
+    content: bytes
+    id: int
+    key: bytes
+    sender: str
+
+
+@dataclass(frozen=True, kw_only=True)
 class SaveStateResult:
     alarm: int
     version: int
@@ -379,6 +481,15 @@ class Alarm:
     """
     alarm: int
     key: bytes
+
+
+@dataclass(frozen=True, kw_only=True)
+class TakeMessagesResult:
+    """
+    next_ms: Default: -1.
+    """
+    deliveries: list[Delivery]
+    next_ms: int
 
 
 @dataclass(frozen=True, kw_only=True)

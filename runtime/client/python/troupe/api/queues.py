@@ -99,8 +99,10 @@ class Queues(_api.Calls[_api.CallerT]):
     def nack(self, *, delay_ms: int | None = None, permanent: bool | None = None, queue: str,
              reason: str | None = None, receipt: str,
              wait_ms: int | None = None) -> _api.Request[NackResult]:
-        """Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or
-        with `permanent`, the message becomes a dead letter instead.
+        """Returns a message to the queue after `delay_ms`; 0 means at once. With -1, or without a
+        delay in JSON, it backs off: the delay doubles with each delivery, from 1 second to about 4
+        minutes. After the mount's `max_deliveries`, or with `permanent`, it becomes a dead letter
+        instead.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """

@@ -252,25 +252,47 @@ class Tasks(_api.Calls[_api.CallerT]):
         return _api.recipe(self, "list_workers", ListWorkersResult, {"after": after})
 
     @_api.method
-    def poll(self, *, known: Sequence[str] | None = None, wait_ms: int | None = None,
-             worker: str) -> _api.Request[PollResult]:
+    def poll(self, *, cursor: str | None = None, known: Sequence[str] | None = None,
+             wait_ms: int | None = None, worker: str) -> _api.Request[PollResult]:
         """Returns all assignments of the worker, as soon as their names differ from `known`, one of
-        them is cancelled, or the wait times out. A new one may have the `details` of its task.
+        them is cancelled, or the wait times out. A new one may have the `details` of its task. A
+        worker with many tasks also gets a `cursor`. A call that passes it instead of `known`
+        returns only the new and changed assignments, and the names of the `removed` ones. After an
+        empty `cursor`, pass `known` again.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """
         return _api.recipe(self, "poll", PollResult, {
-            "known": known, "wait_ms": wait_ms, "worker": worker}, needs_session=True)
+            "cursor": cursor, "known": known, "wait_ms": wait_ms,
+            "worker": worker}, needs_session=True)
 
     @_api.method
-    def read_log(self, *, attempt: int | None = None, job: str, offset: int | None = None, run: str,
+    def read_log(self, *, attempt: int | None = None, job: str,
+                 more_tasks: Sequence[str] | None = None, offset: int | None = None, run: str,
                  task: str) -> _api.Request[ReadLogResult]:
         """Returns the stored end of an attempt's stdout and stderr, from the byte `offset` on.
         Attempt 0 is the newest one. To follow a log, call again twice a second with the returned
-        `attempt`, and with `next_offset` as `offset`, until `complete` is true.
+        `attempt`, and with `next_offset` as `offset`, until `complete` is true. `more_pages` has
+        the first page of the newest attempt for the first of `more_tasks`, as many as fit into the
+        reply.
         """
         return _api.recipe(self, "read_log", ReadLogResult, {
-            "attempt": attempt, "job": job, "offset": offset, "run": run, "task": task})
+            "attempt": attempt, "job": job, "more_tasks": more_tasks, "offset": offset, "run": run,
+            "task": task})
+
+    @_api.method
+    def read_results(self, *, items: bool | None = None, job: str, offset: int | None = None,
+                     runs: Sequence[str], task: str | None = None,
+                     upstream: bool | None = None) -> _api.Request[ReadResultsResult]:
+        """Returns the outcome of `task`, or else of the only final task, for each of up to 1,000
+        runs. It does not wait. With `items`, it takes one run, and returns an outcome for each item
+        of a fanned-out task, or one for any other task. A page omits the first `offset` of `total`
+        outcomes. A missing run or task ends the page, and fails the call that begins with it. With
+        `upstream`, the run may be active, and a task that has not succeeded has an empty result.
+        """
+        return _api.recipe(self, "read_results", ReadResultsResult, {
+            "items": items, "job": job, "offset": offset, "runs": runs, "task": task,
+            "upstream": upstream})
 
     @_api.method
     def register(self, *, draining: bool | None = None, features: Sequence[str] | None = None,
@@ -380,15 +402,16 @@ class Tasks(_api.Calls[_api.CallerT]):
         parameters than the given ones. `started` reports that this call, or an earlier attempt of
         it, has created the run, and `reused_key` that an earlier run had the key. Unless `now` is
         set, the run waits its turn under the job's `overlap`; `waiting` says why. A task of the job
-        sets `from_task`, which means `now` unless the job's `overlap` is `allow`. A `priority` from
-        0 to 9, highest first, replaces the priorities of the run's tasks. The job's `parameters`
-        replace omitted ones, and `used_default` reports that. Empty ones count as omitted unless
-        `allow_empty` is set, so set it whenever you pass `parameters`. The run starts no earlier
-        than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the runs
-        of each `tenant` take turns. `labels` are added to those of the run's tasks, and `costs`
-        replace theirs. For `patience_ms` after the run is due, only the workers with its lowest
-        stated cost get its tasks. The call fails with `job_full` if the job's waiting runs have 32
-        other such placements.
+        sets `from_task`, which means `now` unless the job's `overlap` is `allow`. Over HTTP, the
+        header Troupe-Task does that. A `priority` from 0 to 9, highest first, replaces the
+        priorities of the run's tasks. The job's `parameters` replace omitted ones, and
+        `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set, so set
+        it whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
+        `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
+        `labels` are added to those of the run's tasks, and `costs` replace theirs. For
+        `patience_ms` after the run is due, only the workers with its lowest stated cost get its
+        tasks. The call fails with `job_full` if the job's waiting runs have 32 other such
+        placements.
 
         priority: Default: -1.
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
@@ -414,6 +437,8 @@ class Tasks(_api.Calls[_api.CallerT]):
             "from_task": from_task, "job": job, "now": now, "runs": runs, "wait_ms": wait_ms})
 
 
+OutcomeCode = Literal[
+    "ok", "active", "run_failed", "run_cancelled", "no_result", "incomplete_result"]
 RunFactsState = Literal["active", "succeeded", "failed", "cancelled"]
 JobFollowRule = Literal["all_success", "all_done", "one_success", "none_failed"]
 JobMisfire = Literal["fire_once", "fire_all", "skip"]
@@ -464,13 +489,15 @@ class AwaitRunsResult:
 @dataclass(frozen=True, kw_only=True)
 class EndedRun:
     """
-    details: Its state and result. If this is absent, call `describe_task`.
+    details: Retired: see `outcome`.
+    outcome: That of the only final task. If it is absent, call `read_results`.
     run: The name as the caller has given it.
     summary: Absent if the run is missing or unreadable; `describe_run` says why.
-    task: The only final task of a successful run, if `details` is set.
+    task: Retired: see `outcome`.
     """
     details: TaskDetails | None
     job: str
+    outcome: Outcome | None
     run: str
     summary: RunFacts | None
     task: str
@@ -525,6 +552,21 @@ class TaskDetails:
     wait_for_children: bool
     worker_grace_ms: int
     worker_kind: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Outcome:
+    """A task's result, or the reason why there is none.
+
+    error: With `run_failed`, the error of the task's last attempt.
+    message: For people. It explains every code but `ok`.
+    task: The task that has the result or the error, if there is one.
+    """
+    code: OutcomeCode
+    error: str
+    message: str
+    result: bytes
+    task: str
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -1078,6 +1120,8 @@ class WorkerFacts:
 @dataclass(frozen=True, kw_only=True)
 class PollResult:
     assignments: list[Assignment]
+    cursor: str
+    removed: list[str]
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -1131,9 +1175,32 @@ class ReadLogResult:
     """
     attempt: int
     complete: bool
+    more_pages: list[LogPage]
     next_offset: int
     offset: int
     text: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class LogPage:
+    """
+    attempt: 0 if the task has had no attempt yet.
+    complete: The attempt has ended, or the task has ended without an attempt.
+    next_offset: Where `text` ends.
+    offset: Where `text` starts. If this exceeds the request, bytes are lost.
+    text: At most 64 KiB. Escape its control characters before showing it.
+    """
+    attempt: int
+    complete: bool
+    next_offset: int
+    offset: int
+    text: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class ReadResultsResult:
+    outcomes: list[Outcome]
+    total: int
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -47,7 +47,10 @@ public final class Groups {
     route("delete", false).send(caller, params, Empty.class);
   }
 
-  /** Deletes a key's state and alarm. A running entity of that key stops at its next save. */
+  /**
+   * Deletes a key's state and alarm. A running entity of that key stops at its next save. The
+   * messages to and from the key stay.
+   */
   public void deleteState(DeleteStateParams params) {
     route("delete_state", false).send(caller, params, Empty.class);
   }
@@ -57,6 +60,15 @@ public final class Groups {
    */
   public DescribeResult describe(DescribeParams params) {
     return route("describe", false).send(caller, params, DescribeResult.class);
+  }
+
+  /**
+   * Removes a key's first message, so that its next one is delivered. Fails with `no_node` if there
+   * is none, or if `id` is given and differs. The key's owner passes its `token`, and then needs
+   * only the permission to write.
+   */
+  public DropMessageResult dropMessage(DropMessageParams params) {
+    return route("drop_message", false).send(caller, params, DropMessageResult.class);
   }
 
   /**
@@ -131,6 +143,17 @@ public final class Groups {
   }
 
   /**
+   * Does what `save_state` does. The same transaction removes the key's message `handled`, stores
+   * `messages` for keys of durable groups, and hands `writes` to other recipes, all with the
+   * caller's rights. Fails with `bad_version` unless `handled` is zero or the key's first message.
+   * After a removal, `deliveries` has the key's next message, as if from `take_messages`. A call
+   * has at most 100 messages and writes, with 256 KiB in all. It needs feature level 9.
+   */
+  public SaveAndSendResult saveAndSend(SaveAndSendParams params) {
+    return route("save_and_send", false).send(caller, params, SaveAndSendResult.class);
+  }
+
+  /**
    * Changes a key's state, its alarm, or both. Fails with `fenced` unless `token` owns the key's
    * partition, and with `bad_version` unless `version` is the stored one. `sets_state` replaces the
    * state, `wake_after_ms` replaces the alarm, and otherwise `ends_alarm` removes it. A key with an
@@ -149,6 +172,15 @@ public final class Groups {
    */
   public TakeAlarmsResult takeAlarms(TakeAlarmsParams params) {
     return route("take_alarms", false).send(caller, params, TakeAlarmsResult.class);
+  }
+
+  /**
+   * Returns the first message of up to `limit` keys, as `take_alarms` returns alarms. Each is due
+   * again after a backoff, until it is removed. If none is due, the call waits for a new message,
+   * but not for a repetition, so wait no longer than the last `next_ms`.
+   */
+  public TakeMessagesResult takeMessages(TakeMessagesParams params) {
+    return route("take_messages", false).send(caller, params, TakeMessagesResult.class);
   }
 
   /** Fails with `fenced` unless `token` is that of the partition's current owner. */
@@ -274,6 +306,24 @@ public final class Groups {
   public record DescribeResult(boolean durable, long excluded, String group,
       List<MemberStatus> members, long partitions, long revoked, long settleMs, long size,
       long states, long unowned, long view) {}
+
+  public static final class DropMessageParams {
+    private String group;
+    @Json(unsigned = true) private Long id;
+    private byte[] key;
+    @Json(unsigned = true) private Long token;
+    private Long waitMs;
+    /** Required. */
+    public DropMessageParams group(String value) { group = value; return this; }
+    public DropMessageParams id(long value) { id = value; return this; }
+    /** Required. */
+    public DropMessageParams key(byte[] value) { key = value; return this; }
+    public DropMessageParams token(long value) { token = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public DropMessageParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  public record DropMessageResult(@Json(unsigned = true) long id, String sender) {}
 
   public static final class JoinParams {
     private byte[] data;
@@ -417,6 +467,83 @@ public final class Groups {
     public ReportParams unreachable(List<String> value) { unreachable = value; return this; }
   }
 
+  public static final class SaveAndSendParams {
+    private Boolean endsAlarm;
+    private String group;
+    @Json(unsigned = true) private Long handled;
+    private byte[] key;
+    private List<OutgoingMessage> messages;
+    private Boolean setsState;
+    private byte[] state;
+    @Json(unsigned = true) private Long token;
+    @Json(unsigned = true) private Long version;
+    private Long waitMs;
+    private Long wakeAfterMs;
+    private List<RecipeWrite> writes;
+    public SaveAndSendParams endsAlarm(boolean value) { endsAlarm = value; return this; }
+    /** Required. */
+    public SaveAndSendParams group(String value) { group = value; return this; }
+    public SaveAndSendParams handled(long value) { handled = value; return this; }
+    /** Required. */
+    public SaveAndSendParams key(byte[] value) { key = value; return this; }
+    public SaveAndSendParams messages(List<OutgoingMessage> value) { messages = value; return this; }
+    public SaveAndSendParams setsState(boolean value) { setsState = value; return this; }
+    public SaveAndSendParams state(byte[] value) { state = value; return this; }
+    /** Required. */
+    public SaveAndSendParams token(long value) { token = value; return this; }
+    public SaveAndSendParams version(long value) { version = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public SaveAndSendParams waitMs(long value) { waitMs = value; return this; }
+    /** Default: -1. */
+    public SaveAndSendParams wakeAfterMs(long value) { wakeAfterMs = value; return this; }
+    public SaveAndSendParams writes(List<RecipeWrite> value) { writes = value; return this; }
+  }
+
+  public static final class OutgoingMessage {
+    private byte[] content;
+    private String group;
+    private byte[] key;
+    public OutgoingMessage content(byte[] value) { content = value; return this; }
+    public byte[] content() { return content; }
+    /** The receiver's group. Empty for the sender's. */
+    public OutgoingMessage group(String value) { group = value; return this; }
+    public String group() { return group; }
+    public OutgoingMessage key(byte[] value) { key = value; return this; }
+    public byte[] key() { return key; }
+  }
+
+  public static final class RecipeWrite {
+    private byte[] data;
+    private String key;
+    private String recipe;
+    private String target;
+    private String type;
+    public RecipeWrite data(byte[] value) { data = value; return this; }
+    public byte[] data() { return data; }
+    /** The key of a job's run. If it is empty, the run gets a new key. */
+    public RecipeWrite key(String value) { key = value; return this; }
+    public String key() { return key; }
+    /** The mount of the queues, the topics or the scheduler. That recipe must have `type`. */
+    public RecipeWrite recipe(String value) { recipe = value; return this; }
+    public String recipe() { return recipe; }
+    /** The queue, the topic or the job. */
+    public RecipeWrite target(String value) { target = value; return this; }
+    public String target() { return target; }
+    /** `recipe.queue`, `recipe.topic` or `recipe.scheduler`. */
+    public RecipeWrite type(String value) { type = value; return this; }
+    public String type() { return type; }
+  }
+
+  public record SaveAndSendResult(@Json(unsigned = true) long alarm, List<Delivery> deliveries,
+      @Json(unsigned = true) long version) {}
+
+  /**
+   * @param id Grows with each message to this key.
+   * @param sender The sender's group and the start of its key, for logs.
+   */
+  public record Delivery(byte[] content, @Json(unsigned = true) long id, byte[] key,
+      String sender) {}
+
   public static final class SaveStateParams {
     private Boolean endsAlarm;
     private String group;
@@ -465,6 +592,23 @@ public final class Groups {
 
   /** @param alarm Identifies the alarm: the version of the save that has set it. */
   public record Alarm(@Json(unsigned = true) long alarm, byte[] key) {}
+
+  public static final class TakeMessagesParams {
+    private List<Grant> grants;
+    private String group;
+    private Long limit;
+    private Long waitMs;
+    public TakeMessagesParams grants(List<Grant> value) { grants = value; return this; }
+    /** Required. */
+    public TakeMessagesParams group(String value) { group = value; return this; }
+    /** Default: 100. */
+    public TakeMessagesParams limit(long value) { limit = value; return this; }
+    /** How long the call may wait, in milliseconds. Default: 0. */
+    public TakeMessagesParams waitMs(long value) { waitMs = value; return this; }
+  }
+
+  /** @param nextMs Default: -1. */
+  public record TakeMessagesResult(List<Delivery> deliveries, long nextMs) {}
 
   public static final class VerifyParams {
     private String group;

@@ -82,8 +82,9 @@ public final class Queues {
   }
 
   /**
-   * Returns a message to the queue after `delay_ms`. After the mount's `max_deliveries`, or with
-   * `permanent`, the message becomes a dead letter instead.
+   * Returns a message to the queue after `delay_ms`; 0 means at once. With -1, or without a delay
+   * in JSON, it backs off: the delay doubles with each delivery, from 1 second to about 4 minutes.
+   * After the mount's `max_deliveries`, or with `permanent`, it becomes a dead letter instead.
    */
   public NackResult nack(NackParams params) {
     return route("nack", false).send(caller, params, NackResult.class);

@@ -211,7 +211,10 @@ public final class Tasks {
 
   /**
    * Returns all assignments of the worker, as soon as their names differ from `known`, one of them
-   * is cancelled, or the wait times out. A new one may have the `details` of its task.
+   * is cancelled, or the wait times out. A new one may have the `details` of its task. A worker
+   * with many tasks also gets a `cursor`. A call that passes it instead of `known` returns only the
+   * new and changed assignments, and the names of the `removed` ones. After an empty `cursor`, pass
+   * `known` again.
    */
   public PollResult poll(PollParams params) {
     return route("poll", true).send(caller, params, PollResult.class);
@@ -220,7 +223,8 @@ public final class Tasks {
   /**
    * Returns the stored end of an attempt's stdout and stderr, from the byte `offset` on. Attempt 0
    * is the newest one. To follow a log, call again twice a second with the returned `attempt`, and
-   * with `next_offset` as `offset`, until `complete` is true.
+   * with `next_offset` as `offset`, until `complete` is true. `more_pages` has the first page of
+   * the newest attempt for the first of `more_tasks`, as many as fit into the reply.
    */
   public ReadLogResult readLog(ReadLogParams params) {
     return route("read_log", false).send(caller, params, ReadLogResult.class);
@@ -228,7 +232,10 @@ public final class Tasks {
 
   /**
    * Returns the outcome of `task`, or else of the only final task, for each of up to 1,000 runs. It
-   * does not wait.
+   * does not wait. With `items`, it takes one run, and returns an outcome for each item of a
+   * fanned-out task, or one for any other task. A page omits the first `offset` of `total`
+   * outcomes. A missing run or task ends the page, and fails the call that begins with it. With
+   * `upstream`, the run may be active, and a task that has not succeeded has an empty result.
    */
   public ReadResultsResult readResults(ReadResultsParams params) {
     return route("read_results", false).send(caller, params, ReadResultsResult.class);
@@ -300,14 +307,15 @@ public final class Tasks {
    * the given ones. `started` reports that this call, or an earlier attempt of it, has created the
    * run, and `reused_key` that an earlier run had the key. Unless `now` is set, the run waits its
    * turn under the job's `overlap`; `waiting` says why. A task of the job sets `from_task`, which
-   * means `now` unless the job's `overlap` is `allow`. A `priority` from 0 to 9, highest first,
-   * replaces the priorities of the run's tasks. The job's `parameters` replace omitted ones, and
-   * `used_default` reports that. Empty ones count as omitted unless `allow_empty` is set, so set it
-   * whenever you pass `parameters`. The run starts no earlier than after `delay_ms`, or at
-   * `start_at_ms`; give at most one. In the job's backlog, the runs of each `tenant` take turns.
-   * `labels` are added to those of the run's tasks, and `costs` replace theirs. For `patience_ms`
-   * after the run is due, only the workers with its lowest stated cost get its tasks. The call
-   * fails with `job_full` if the job's waiting runs have 32 other such placements.
+   * means `now` unless the job's `overlap` is `allow`. Over HTTP, the header Troupe-Task does that.
+   * A `priority` from 0 to 9, highest first, replaces the priorities of the run's tasks. The job's
+   * `parameters` replace omitted ones, and `used_default` reports that. Empty ones count as omitted
+   * unless `allow_empty` is set, so set it whenever you pass `parameters`. The run starts no
+   * earlier than after `delay_ms`, or at `start_at_ms`; give at most one. In the job's backlog, the
+   * runs of each `tenant` take turns. `labels` are added to those of the run's tasks, and `costs`
+   * replace theirs. For `patience_ms` after the run is due, only the workers with its lowest stated
+   * cost get its tasks. The call fails with `job_full` if the job's waiting runs have 32 other such
+   * placements.
    */
   public StartRunResult startRun(StartRunParams params) {
     return route("start_run", false).send(caller, params, StartRunResult.class);
@@ -389,22 +397,14 @@ public final class Tasks {
   public record AwaitRunsResult(List<EndedRun> ended, boolean unknownWaiter) {}
 
   /**
-   * @param details Its state and result. If this is absent, call `describe_task`.
+   * @param details Retired: see `outcome`.
    * @param outcome That of the only final task. If it is absent, call `read_results`.
    * @param run The name as the caller has given it.
    * @param summary Absent if the run is missing or unreadable; `describe_run` says why.
-   * @param task The only final task of a successful run, if `details` is set.
+   * @param task Retired: see `outcome`.
    */
   public record EndedRun(TaskDetails details, String job, Outcome outcome, String run,
       RunFacts summary, String task) {}
-
-  /**
-   * @param error With `run_failed`, the error of the task's last attempt.
-   * @param message For people. It explains every code but `ok`.
-   * @param task The task that has the result or the error, if there is one.
-   */
-  public record Outcome(OutcomeCode code, String error, String message, byte[] result,
-      String task) {}
 
   /**
    * @param attempt The attempt's number; 0 before the first attempt.
@@ -434,6 +434,15 @@ public final class Tasks {
       byte[] progress, String reason, byte[] result, boolean resultMasked, String resultUse,
       boolean started, String state, String stdoutMasking, String tenant, boolean waitForChildren,
       long workerGraceMs, String workerKind) {}
+
+  /**
+   * A task's result, or the reason why there is none.
+   * @param error With `run_failed`, the error of the task's last attempt.
+   * @param message For people. It explains every code but `ok`.
+   * @param task The task that has the result or the error, if there is one.
+   */
+  public record Outcome(OutcomeCode code, String error, String message, byte[] result,
+      String task) {}
 
   /**
    * @param archived Only the run's summary is left, so it cannot be repaired.
@@ -1174,12 +1183,14 @@ public final class Tasks {
   public static final class ReadLogParams {
     private Long attempt;
     private String job;
+    private List<String> moreTasks;
     @Json(unsigned = true) private Long offset;
     private String run;
     private String task;
     public ReadLogParams attempt(long value) { attempt = value; return this; }
     /** Required. */
     public ReadLogParams job(String value) { job = value; return this; }
+    public ReadLogParams moreTasks(List<String> value) { moreTasks = value; return this; }
     public ReadLogParams offset(long value) { offset = value; return this; }
     /** Required. */
     public ReadLogParams run(String value) { run = value; return this; }
@@ -1194,8 +1205,18 @@ public final class Tasks {
    * @param offset Where `text` starts. If this exceeds the request, bytes are lost.
    * @param text At most 64 KiB. Escape its control characters before showing it.
    */
-  public record ReadLogResult(long attempt, boolean complete,
+  public record ReadLogResult(long attempt, boolean complete, List<LogPage> morePages,
       @Json(unsigned = true) long nextOffset, @Json(unsigned = true) long offset, String text) {}
+
+  /**
+   * @param attempt 0 if the task has had no attempt yet.
+   * @param complete The attempt has ended, or the task has ended without an attempt.
+   * @param nextOffset Where `text` ends.
+   * @param offset Where `text` starts. If this exceeds the request, bytes are lost.
+   * @param text At most 64 KiB. Escape its control characters before showing it.
+   */
+  public record LogPage(long attempt, boolean complete, @Json(unsigned = true) long nextOffset,
+      @Json(unsigned = true) long offset, String text) {}
 
   public static final class ReadResultsParams {
     private Boolean items;
@@ -1483,10 +1504,10 @@ public final class Tasks {
   public record StartRunsResult(long accepted, List<Boolean> reusedKey, List<String> runs,
       List<Boolean> started) {}
 
-  public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
-
   public enum OutcomeCode { OK, ACTIVE, RUN_FAILED, RUN_CANCELLED, NO_RESULT, INCOMPLETE_RESULT,
-      UNRECOGNIZED }
+    UNRECOGNIZED }
+
+  public enum RunFactsState { ACTIVE, SUCCEEDED, FAILED, CANCELLED, UNRECOGNIZED }
 
   public enum JobFollowRule { ALL_SUCCESS, ALL_DONE, ONE_SUCCESS, NONE_FAILED, UNRECOGNIZED }
 
