@@ -35,6 +35,7 @@ REMOVED = {
         r"\*troupe\.(Queue has the method Put|Topic has the method Publish)Messages .*",
         # These parameters have gained the list Reset.
         r"api\.(ConfigRetarget|TasksSetPool|TopicsConfigure)Params is comparable",
+        r"api\.TasksReadLog(Params|Result) is comparable",  # They have gained lists of more logs.
         r"troupe\.RunOptions is comparable",  # It has gained Labels and Costs.
     ],
 }

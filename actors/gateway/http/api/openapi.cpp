@@ -287,7 +287,7 @@ constexpr openapi_parameter openapi_parameters[] = {
     {"If-None-Match", "header", "string",
      "With *, a PUT only creates. A GET of data gets status 304 if the znode's ETag is listed."},
     {"Last-Event-ID", "header", "string", "The zxid after which the watch resumes."},
-    {"Troupe-Recipe-Type", "header", "string", "A component's type, such as recipe.queue."},
+    {"Troupe-Recipe-Type", "header", "string", "The type of a recipe's component."},
     {"Troupe-Session", "header", "string", "The token of a session."},
     {"Troupe-Last-Zxid", "header", "string",
      "The highest Troupe-Zxid that the session has seen. If a restore has lost it, the session "
