@@ -36,20 +36,22 @@ class RequestCounts(ProxiedCase):
         self.play(scenario)
 
     def test_the_results_of_a_fan_out(self) -> None:
+        shards = COUNT - 1  # A job has at most 1,000 tasks.
+
         def scenario(driver: Any, name: str) -> None:
             self.client.recipe("tasks").define_job(job={"name": name, "tasks": [
-                {"name": "part", "shards": COUNT, "payload": "x", "labels": [name]},
+                {"name": "part", "shards": shards, "payload": "x", "labels": [name]},
                 {"name": "sum", "depends_on": ["part"], "payload": "collect part",
                  "labels": [name]}]})
             run, driver.proxy.requests = self.client.job(name).start(key="1"), []
             worker = driver.send("work", label=name, secrets_dir="", concurrency=32, instant=True)
-            self.assertEqual(run.json(timeout=DEADLINE_S), COUNT)
+            self.assertEqual(run.json(timeout=DEADLINE_S), shards)
             worker.stop()
             self.assertLessEqual(calls(driver, "(?:read_results|describe_task)"),
                                  MAX_RESULT_REQUESTS)
             driver.proxy.requests = []
             self.assertEqual(driver.send("results", job=name, key="1", task="part").result(),
-                             ["x"] * COUNT)
+                             ["x"] * shards)
             self.assertLessEqual(calls(driver), MAX_RESULT_REQUESTS)
         self.play(scenario)
 
