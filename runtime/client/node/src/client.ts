@@ -4,22 +4,23 @@ import { Locks } from "./api/locks_gen.ts";
 import { type AclEntry, type Operation, type Result, Server } from "./api/server_gen.ts";
 import type { Stat } from "./api/server_gen.ts";
 import { Tasks } from "./api/tasks_gen.ts";
+import { checkOptions, type Kinds, SIGNAL } from "./core/checks.ts";
 import { Connection, via } from "./core/connection.ts";
-import type { ConnectOptions } from "./core/options.ts";
+import { CONNECT_OPTIONS, type ConnectOptions } from "./core/options.ts";
 import type { Answer } from "./core/request.ts";
 import type { Session } from "./core/session.ts";
 import { WrongAddress } from "./core/wrong_address.ts";
 import { hasCode, isInterruption, problemFrom, TroupeError } from "./errors.ts";
-import type { HandleOptions, SignalOptions } from "./format.ts";
+import { HANDLE_OPTIONS, type HandleOptions, type SignalOptions } from "./format.ts";
 import { Job } from "./jobs/job.ts";
 import { RunMonitor } from "./jobs/monitor.ts";
-import { Claims, type Lock, type LockOptions } from "./lock.ts";
+import { Claims, type Lock, LOCK_OPTIONS, type LockOptions } from "./lock.ts";
 import { Queue } from "./queue/queue.ts";
-import { type Instance, Registration } from "./service.ts";
+import { type Instance, INSTANCE_FIELDS, Registration } from "./service.ts";
 import { Topic } from "./topic.ts";
-import { Watch, type WatchOptions, znodeTarget } from "./watch.ts";
+import { Watch, WATCH_OPTIONS, type WatchOptions, znodeTarget } from "./watch.ts";
 import type { TaskHandler } from "./worker/task.ts";
-import { Worker, type WorkerSettings } from "./worker/worker.ts";
+import { Worker, WORKER_SETTINGS, type WorkerSettings } from "./worker/worker.ts";
 
 /** The result of a read. */
 export interface Znode {
@@ -37,13 +38,24 @@ export interface CreateOptions extends SignalOptions {
   acl?: AclEntry[];
 }
 
+const CREATE_OPTIONS: Kinds<CreateOptions> = {
+  parents: "true or false",
+  ephemeral: "true or false",
+  sequential: "true or false",
+  acl: "an array",
+  ...SIGNAL,
+};
+
 export interface VersionOptions extends SignalOptions {
   /** The write fails with `bad_version` unless the znode has this version. */
   version?: number;
 }
 
+const VERSION_OPTIONS: Kinds<VersionOptions> = { version: "a number", ...SIGNAL };
+
 /** Opens a session. Even with `waitForServer`, a wrong port or a refused login is an error. */
 export async function connect(options: ConnectOptions = {}): Promise<Troupe> {
+  checkOptions("connect", options, CONNECT_OPTIONS);
   const connection = new Connection(options),
     signals = [options.signal];
   const isOutage = (error: unknown) => isInterruption(error) && !(error instanceof WrongAddress);
@@ -104,8 +116,9 @@ export class Troupe implements Caller, AsyncDisposable {
   }
 
   /** Returns the session of the client's calls. If the last one is lost, it opens a new one. */
-  session({ signal }: SignalOptions = {}): Promise<Session> {
-    return this.#connection.shared.get([signal]);
+  async session(options: SignalOptions = {}): Promise<Session> {
+    checkOptions("session", options, SIGNAL);
+    return await this.#connection.shared.get([options.signal]);
   }
 
   /** Sends a generated call in the current session. */
@@ -116,8 +129,10 @@ export class Troupe implements Caller, AsyncDisposable {
   /** Returns the handle of a job. It sends no request. */
   job<Data = unknown, Result = unknown>(
     name: string,
-    { format = "json", component }: HandleOptions = {},
+    options: HandleOptions = {},
   ): Job<Data, Result> {
+    checkOptions("job", options, HANDLE_OPTIONS);
+    const { format = "json", component } = options;
     const connection = this.#connection,
       tasks = new Tasks(this, component);
     const monitor = this.#monitors.getOrInsertComputed(
@@ -129,14 +144,17 @@ export class Troupe implements Caller, AsyncDisposable {
 
   /** Starts a worker for the tasks of several jobs. */
   worker<Data = unknown>(settings: WorkerSettings, handler: TaskHandler<Data>): Worker {
+    checkOptions("worker", settings, WORKER_SETTINGS);
     return new Worker(this.#connection, settings, handler as TaskHandler);
   }
 
   queue<Data = unknown>(name: string, options: HandleOptions = {}): Queue<Data> {
+    checkOptions("queue", options, HANDLE_OPTIONS);
     return new Queue(this.#connection, name, options);
   }
 
   topic<Data = unknown>(name: string, options: HandleOptions = {}): Topic<Data> {
+    checkOptions("topic", options, HANDLE_OPTIONS);
     return new Topic(this.#connection, name, options);
   }
 
@@ -144,12 +162,14 @@ export class Troupe implements Caller, AsyncDisposable {
    * Waits for a lock, also through outages. A relative name is below the lock recipe's mount. Locks
    * are not re-entrant.
    */
-  lock(name: string, options: LockOptions = {}): Promise<Lock> {
-    return this.#claims.acquire(name, options);
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    checkOptions("lock", options, LOCK_OPTIONS);
+    return await this.#claims.acquire(name, options);
   }
 
   /** Returns the data of an election's leader, if it has one. */
   async leader(name: string, options: SignalOptions = {}): Promise<Buffer | undefined> {
+    checkOptions("leader", options, SIGNAL);
     const { component, path } = await this.#claims.find(name, [options.signal]);
     try {
       const { claims } = await new Locks(this, component).claims({ path }, options);
@@ -161,12 +181,14 @@ export class Troupe implements Caller, AsyncDisposable {
   }
 
   /** Adds or replaces an instance of a service, and keeps it registered. */
-  register(
+  async register(
     service: string,
     instance: Instance,
     options: SignalOptions & { component?: string } = {},
   ): Promise<Registration> {
-    return Registration.open(
+    checkOptions("an instance", instance, INSTANCE_FIELDS);
+    checkOptions("register", options, { component: "a string", ...SIGNAL });
+    return await Registration.open(
       this.#connection,
       options.component,
       { ...instance, service },
@@ -175,8 +197,9 @@ export class Troupe implements Caller, AsyncDisposable {
   }
 
   /** Resolves when the watch is set. Iterate over the result with `for await`. */
-  watch(path: string, options: WatchOptions = {}): Promise<Watch> {
-    return Watch.open(this.#connection, path, options);
+  async watch(path: string, options: WatchOptions = {}): Promise<Watch> {
+    checkOptions("watch", options, WATCH_OPTIONS);
+    return await Watch.open(this.#connection, path, options);
   }
 
   /** Reads a znode's data. All reads are linearizable. */
@@ -210,33 +233,37 @@ export class Troupe implements Caller, AsyncDisposable {
 
   /** Creates a znode, and returns its path. */
   async create(path: string, data: Bytes = "", options: CreateOptions = {}): Promise<string> {
-    const { parents, ephemeral, sequential, acl } = options;
-    const [result] = await this.txn(
-      [{ op: "create", path, data, parents, ephemeral, sequential, acl }],
-      options,
-    );
+    checkOptions("create", options, CREATE_OPTIONS);
+    const { signal, ...fields } = options;
+    const [result] = await this.txn([{ op: "create", path, data, ...fields }], { signal });
     return result.path ?? path;
   }
 
   async set(path: string, data: Bytes, options: VersionOptions = {}): Promise<void> {
-    await this.txn([{ op: "set", path, data, version: options.version }], options);
+    checkOptions("set", options, VERSION_OPTIONS);
+    const { version, signal } = options;
+    await this.txn([{ op: "set", path, data, version }], { signal });
   }
 
   /** Deletes a znode that has no children. */
   async delete(path: string, options: VersionOptions = {}): Promise<void> {
-    await this.txn([{ op: "delete", path, version: options.version }], options);
+    checkOptions("delete", options, VERSION_OPTIONS);
+    const { version, signal } = options;
+    await this.txn([{ op: "delete", path, version }], { signal });
   }
 
   /** Applies all operations or none, and returns one result for each. */
   async txn(operations: Operation[], options: SignalOptions = {}): Promise<Result[]> {
+    checkOptions("txn", options, SIGNAL);
     return (await new Server(this).txn({ operations }, options)).results ?? [];
   }
 
-  async #read(path: string, query: string, { signal }: SignalOptions): Promise<Answer> {
+  async #read(path: string, query: string, options: SignalOptions): Promise<Answer> {
+    checkOptions("a read", options, SIGNAL);
     return await this.#connection.send({
       method: "GET",
       target: znodeTarget("/v1/tree", path) + query,
-      signals: [signal],
+      signals: [options.signal],
     });
   }
 }

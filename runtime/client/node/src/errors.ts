@@ -1,3 +1,4 @@
+import { inspect } from "node:util";
 import { type Duration, milliseconds } from "./core/time.ts";
 
 /** The fields of the server's problem documents. */
@@ -71,8 +72,14 @@ export class RetryLater extends Error {
   }
 }
 
-/** Returns whether `error` is a `TroupeError` with one of these codes. */
+/**
+ * Returns whether `error` is a `TroupeError` with one of these codes. If both a block and the end
+ * of its `await using` have failed, such as after the loss of a lock, either error counts.
+ */
 export function hasCode(error: unknown, ...codes: string[]): boolean {
+  if (error instanceof SuppressedError) {
+    return hasCode(error.error, ...codes) || hasCode(error.suppressed, ...codes);
+  }
   return error instanceof TroupeError && codes.includes(error.code);
 }
 
@@ -100,7 +107,11 @@ export function isInterruption(error: unknown): boolean {
 }
 
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message || error.name : String(error);
+  if (error instanceof SuppressedError) {
+    return `${messageOf(error.suppressed)}; then ${messageOf(error.error)}`;
+  }
+  if (error instanceof Error) return error.message || error.name;
+  return typeof error === "string" ? error : inspect(error, { depth: 0, breakLength: Infinity });
 }
 
 /** Finds an instance of `kind` among an error and its causes. */

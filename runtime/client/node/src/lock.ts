@@ -3,6 +3,7 @@ import { posix } from "node:path";
 import type { Bytes } from "./api/codec.ts";
 import { type HeldLock, Locks, type WantedLockKind } from "./api/locks_gen.ts";
 import type { Operation } from "./api/server_gen.ts";
+import { type Kinds, SIGNAL } from "./core/checks.ts";
 import { type Connection, POLL_MS, type Sender, via } from "./core/connection.ts";
 import { CLOSE_TIMEOUT_MS, RenewedSession, type Session } from "./core/session.ts";
 import { checked, type Duration, Linked, milliseconds, type Signals, sleep } from "./core/time.ts";
@@ -32,6 +33,16 @@ export interface LockOptions {
   /** Ends the wait, and leaves no claim behind. It does not release a held lock. */
   signal?: AbortSignal;
 }
+
+export const LOCK_OPTIONS: Kinds<LockOptions> = {
+  kind: "a string",
+  data: "any",
+  permits: "a number",
+  count: "a number",
+  timeout: "any",
+  inside: "an object",
+  ...SIGNAL,
+};
 
 interface Place {
   component: string;

@@ -1,4 +1,5 @@
 import { type RegisterParams, Services } from "./api/services_gen.ts";
+import type { Kinds } from "./core/checks.ts";
 import { type Connection, via } from "./core/connection.ts";
 import { CLOSE_TIMEOUT_MS, RenewedSession, type Session } from "./core/session.ts";
 import { sleep } from "./core/time.ts";
@@ -6,6 +7,17 @@ import { hasCode, messageOf, TroupeError } from "./errors.ts";
 
 /** An instance of a service. */
 export type Instance = Omit<RegisterParams, "service" | "resumes" | "ttl_ms" | "wait_ms">;
+
+export const INSTANCE_FIELDS: Kinds<Instance> = {
+  address: "a string",
+  port: "a number",
+  id: "a string",
+  check: "a string",
+  interval_ms: "a number",
+  tags: "an array",
+  weight: "a number",
+  zone: "a string",
+};
 
 /**
  * Keeps an instance registered in a session of its own, also after an outage of any length. If

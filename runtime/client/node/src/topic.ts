@@ -1,5 +1,6 @@
 import { hostname } from "node:os";
 import { type Message, Topics } from "./api/topics_gen.ts";
+import { checkHandler, checkOptions, type Kinds, SIGNAL } from "./core/checks.ts";
 import { BatchLimit, dataBytes } from "./core/batch_limit.ts";
 import { type Connection, POLL_MS, via } from "./core/connection.ts";
 import { RenewedSession, type Session } from "./core/session.ts";
@@ -40,6 +41,14 @@ export interface TopicConsumerOptions {
   signal?: AbortSignal;
 }
 
+const CONSUME_OPTIONS: Kinds<TopicConsumerOptions> = {
+  name: "a string",
+  from: ["earliest", "latest"],
+  takeover: "true or false",
+  skipMissed: "true or false",
+  ...SIGNAL,
+};
+
 /** An ordered log with consumer groups. */
 export class Topic<Data = unknown> {
   readonly name: string;
@@ -55,7 +64,9 @@ export class Topic<Data = unknown> {
 
   /** Appends a message once. Returns its offset, or -1 if the server has lost it for a retry. */
   async publish(data: Data, options: PublishOptions & SignalOptions = {}): Promise<number> {
-    return (await this.publishMany([{ ...options, data }], options))[0];
+    checkOptions("publish", options, { dedupId: "a string", ...SIGNAL });
+    const { signal, dedupId } = options;
+    return (await this.publishMany([{ dedupId, data }], { signal }))[0];
   }
 
   /** Appends messages atomically, and returns their offsets. */
@@ -63,6 +74,10 @@ export class Topic<Data = unknown> {
     messages: readonly (PublishOptions & { data: Data })[],
     options: SignalOptions = {},
   ): Promise<number[]> {
+    checkOptions("publishMany", options, SIGNAL);
+    for (const each of messages) {
+      checkOptions("a message", each, { data: "any", dedupId: "a string" });
+    }
     const { format = "json", component } = this.#options;
     if (messages.length === 0) return [];
     try {
@@ -92,12 +107,14 @@ export class Topic<Data = unknown> {
    * Waits until it is the group's active consumer, and then calls `handler` for each message, in
    * order. An error of the handler ends it, and the next consumer begins with the same message.
    */
-  consume(
+  async consume(
     group: string,
     handler: (record: TopicRecord<Data>) => unknown,
     options: TopicConsumerOptions = {},
   ): Promise<void> {
-    return new Consumer(
+    checkHandler("consume(group, handler, options)", handler);
+    checkOptions("consume", options, CONSUME_OPTIONS);
+    await new Consumer(
       this.#connection,
       { topic: this.name, group },
       { ...this.#options, ...options },
@@ -146,20 +163,14 @@ class Consumer {
 
   async run(handler: (record: TopicRecord<unknown>) => unknown): Promise<void> {
     using stopping = this.#stopping;
-    const { signal } = stopping,
-      { format = "json" } = this.#options;
+    const { signal } = stopping;
     try {
       while (!signal.aborted) {
         const term = this.#term;
         const message = term && isLive(term) && !isTurnOver() && term.fetched.shift();
         if (message) {
           const { offset, time_ms: timeMs } = message;
-          await handler({
-            data: decodeValue(message.data, format),
-            offset,
-            timeMs,
-            token: term.token,
-          });
+          await handler({ data: this.#decode(message), offset, timeMs, token: term.token });
           this.#advance(term, offset + 1);
         } else if (term && isLive(term) && term.fetched.length > 0) {
           await nextTurn();
@@ -179,6 +190,20 @@ class Consumer {
     await Promise.all([this.#term?.session.close(), this.#own.close()]);
     this.#connection.closed.throwIfAborted();
     if (this.#failure) throw this.#failure.error;
+  }
+
+  #decode({ data, offset }: Message): unknown {
+    try {
+      return decodeValue(data, this.#options.format ?? "json");
+    } catch (cause) {
+      throw new TroupeError(
+        "invalid_value",
+        `${this.#subject} cannot continue: the message at offset ${offset} is not JSON ` +
+          `(${messageOf(cause)}); give the topic's handle the format "text" or "bytes", or ` +
+          "skip the message with `troupe topic seek`",
+        { cause },
+      );
+    }
   }
 
   #calls(sender: Session | RenewedSession, endWait?: AbortSignal): Topics {

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { decode } from "./api/codec.ts";
 import type { Stat } from "./api/server_gen.ts";
+import { type Kinds, SIGNAL } from "./core/checks.ts";
 import type { Connection } from "./core/connection.ts";
 import { Linked, now, onAbort, since } from "./core/time.ts";
 import { hasCode, isInterruption, messageOf, problemFrom, TroupeError } from "./errors.ts";
@@ -25,6 +26,12 @@ export interface WatchOptions {
   /** Ends the iteration. */
   signal?: AbortSignal;
 }
+
+export const WATCH_OPTIONS: Kinds<WatchOptions> = {
+  recursive: "true or false",
+  after: "a bigint",
+  ...SIGNAL,
+};
 
 export function znodeTarget(route: string, path: string): string {
   if (path.startsWith("/")) return route + path.split("/").map(encodeURIComponent).join("/");

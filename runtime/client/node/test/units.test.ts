@@ -6,6 +6,7 @@ import { decode, encode, parse } from "../src/api/codec.ts";
 import { Login } from "../src/core/login.ts";
 import { Members } from "../src/core/members.ts";
 import { type Duration, milliseconds, sleep } from "../src/core/time.ts";
+import { decodeValue, encodeValue } from "../src/format.ts";
 import { transactionsIn } from "../src/watch.ts";
 import { Mask } from "../src/worker/secrets.ts";
 
@@ -39,6 +40,17 @@ test("no integer is rounded, and bytes need not be UTF-8", () => {
     c: -9_007_199_254_740_993n,
     d: 1.5,
   });
+});
+
+test("a JSON value keeps its large integers, and its large numbers", () => {
+  const decoded = (text: string | Uint8Array) => decodeValue(Buffer.from(text), "json");
+  assert.deepEqual(decoded('{"ids": [\n  9007199254740993\n]}'), { ids: [2n ** 53n + 1n] });
+  for (const value of [2n ** 60n, -(2n ** 53n), 2 ** 60, 2 ** 53 - 1, 1e21, 0.1, "1".repeat(20)]) {
+    for (const each of [value, [value], { value }]) {
+      assert.deepEqual(decoded(encodeValue(each, "json")), each);
+    }
+  }
+  assert.equal(encodeValue({ token: 7n }, "json"), '{"token":7}');
 });
 
 test("a watch yields whole transactions, wherever its chunks end", async () => {

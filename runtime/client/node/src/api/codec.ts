@@ -59,10 +59,13 @@ export function decode(fields: Fields, shape: Shape): unknown {
   return fields;
 }
 
+/** Matches all JSON that has an integer beyond 2^53, and little else. */
+export const LARGE_INTEGER = /(?:^|[:,[\s])-?\d{16}/;
+
 /** An integer that a `number` would round becomes a `bigint`. */
 export function parse(body: Buffer): Fields {
   const text = body.toString();
-  if (!/[:,[] ?-?\d{16}/.test(text)) return JSON.parse(text) as Fields;
+  if (!LARGE_INTEGER.test(text)) return JSON.parse(text) as Fields;
   return JSON.parse(text, (_, value: unknown, { source = "" }: { source?: string } = {}) =>
     /^-?\d+$/.test(source) && !Number.isSafeInteger(value) ? BigInt(source) : value,
   ) as Fields;

@@ -1,4 +1,4 @@
-export const BATCH_TARGET_MS = 2000; // A batch should arrive within this time.
+const BATCH_TARGET_MS = 2000; // A batch should arrive within this time.
 export const SMALL_BATCH_BYTES = 32 << 10; // The size of such a batch is not the cause of a delay.
 
 /**

@@ -57,11 +57,8 @@ export class Connection implements Sender {
   }
 
   log(message: string): void {
-    try {
-      this.#log(`troupe: ${message}`);
-    } catch {
-      /* A broken logger must not end a worker. */
-    }
+    // A broken logger must not end a worker, nor the process.
+    Promise.try(this.#log, `troupe: ${message}`).catch(() => undefined);
   }
 
   send(request: Request): Promise<Answer> {

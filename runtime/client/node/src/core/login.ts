@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from "node:fs";
-import type { SecureContextOptions } from "node:tls";
 import { TroupeError } from "../errors.ts";
-import type { ConnectOptions } from "./options.ts";
+import { checkOptions } from "./checks.ts";
+import { type ConnectOptions, TLS_OPTIONS, type TlsOptions } from "./options.ts";
 
 export function isTlsSwitchedOff(): boolean {
   return process.env.TROUPE_TLS === "false" || process.env.TROUPE_TLS === "0";
@@ -25,7 +25,11 @@ function bearer(token: string): string {
 }
 
 /** Adds the CAs of TROUPE_TLS_CA, unless the options have some. */
-export function withTrust(tls: SecureContextOptions = {}): SecureContextOptions {
+export function withTrust(tls: TlsOptions = {}): TlsOptions {
+  checkOptions("tls", tls, TLS_OPTIONS);
+  if (tls.ca && !String(tls.ca).includes("-----BEGIN ")) {
+    throw new TypeError("tls.ca has no PEM certificate; pass the file's contents, not its name");
+  }
   const file = process.env.TROUPE_TLS_CA;
   if (tls.ca || !file || isTlsSwitchedOff()) return tls;
   const ca = read(file, "the file of TROUPE_TLS_CA");

@@ -111,7 +111,7 @@ export class Members {
 
   constructor(options: ConnectOptions, hasLogin: boolean) {
     const given = options.servers ?? "127.0.0.1:2180";
-    const entries = (typeof given === "string" ? given : given.join(",")).split(",");
+    const entries = String(given).split(",");
     this.servers = entries.map(
       (entry, index) => new Server(entry.trim(), index + 1, options.tls !== undefined, hasLogin),
     );

@@ -1,11 +1,26 @@
 import type { SecureContextOptions } from "node:tls";
+import { type Kinds, SIGNAL } from "./checks.ts";
 import type { Duration } from "./time.ts";
+
+/** As for `tls.createSecureContext`: the contents of files, not their names. */
+export type TlsOptions = Pick<SecureContextOptions, keyof typeof TLS_OPTIONS>;
+
+export const TLS_OPTIONS = {
+  ca: "any",
+  cert: "any",
+  key: "any",
+  pfx: "any",
+  passphrase: "a string",
+  crl: "any",
+  ciphers: "a string",
+  minVersion: "a string",
+} as const;
 
 export interface ConnectOptions {
   /** The members' HTTP addresses, as a list or separated by commas; by default 127.0.0.1:2180. */
   servers?: string | readonly string[];
   /** With it, all servers use https. Without `ca`, https trusts TROUPE_TLS_CA or the system. */
-  tls?: SecureContextOptions;
+  tls?: TlsOptions;
   /** Without a login, TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE supplies the token. */
   token?: string;
   /** It is read again when the server rejects its token. */
@@ -26,3 +41,18 @@ export interface ConnectOptions {
   /** Limits only the connecting. */
   signal?: AbortSignal;
 }
+
+export const CONNECT_OPTIONS: Kinds<ConnectOptions> = {
+  servers: "any",
+  tls: "an object",
+  token: "a string",
+  tokenFile: "a string",
+  user: "a string",
+  password: "a string",
+  sessionTimeout: "any",
+  timeout: "any",
+  maxOutage: "any",
+  waitForServer: "true or false",
+  log: "a function",
+  ...SIGNAL,
+};

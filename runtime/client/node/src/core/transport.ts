@@ -156,7 +156,7 @@ export class Transport {
       if (!this.#hasConnected && isTlsRejection(result) && ++tlsFailures >= members.count) {
         throw new TroupeError(
           "tls_error",
-          `${route.server.url}: ${result.message}; check the ` + "option tls and the URL's scheme",
+          `${route.server.url}: ${result.message}; check the option tls and the URL's scheme`,
           { cause: result },
         );
       }

@@ -1,11 +1,12 @@
 import type { FailureActionInput, JobInput } from "../api/tasks_gen.ts";
+import { checkOptions, type Kinds, SIGNAL } from "../core/checks.ts";
 import { type Duration, optionalMs } from "../core/time.ts";
 import { TroupeError } from "../errors.ts";
 import type { SignalOptions } from "../format.ts";
 import type { TaskHandler } from "../worker/task.ts";
-import { Worker, type WorkerOptions } from "../worker/worker.ts";
-import { type JobContext, readResults, Run, type WaitOptions } from "./run.ts";
-import { type RunInput, type RunOptions, Start } from "./starts.ts";
+import { Worker, WORKER_OPTIONS, type WorkerOptions } from "../worker/worker.ts";
+import { type JobContext, readResults, Run, WAIT_OPTIONS, type WaitOptions } from "./run.ts";
+import { RUN_OPTIONS, type RunInput, type RunOptions, Start } from "./starts.ts";
 
 const MAX_READ_RUNS = 1000; // The server's limit for one call.
 
@@ -36,6 +37,22 @@ export interface JobOptions extends SignalOptions {
   /** Sets any other key of the job, or of its only task. */
   customize?: (job: JobInput) => void;
 }
+
+const JOB_OPTIONS: Kinds<JobOptions> = {
+  timeout: "any",
+  totalTimeout: "any",
+  maxAttempts: "a number",
+  backoff: "any",
+  maxBackoff: "any",
+  maxActive: "a number",
+  backlog: "a number",
+  tenantLimit: "a number",
+  pool: "a string",
+  uniqueKeys: "true or false",
+  onFailure: "an object",
+  customize: "a function",
+  ...SIGNAL,
+};
 
 function definitionOf(name: string, options: JobOptions): JobInput {
   const task = {
@@ -88,6 +105,7 @@ export class Job<Data = unknown, Result = unknown> {
    * `bad_version` if a file or an operator has defined the job differently.
    */
   async define(options: JobOptions = {}): Promise<this> {
+    checkOptions("define", options, JOB_OPTIONS);
     await this.#context.tasks.defineJob(
       { job: definitionOf(this.name, options), by_program: true },
       options,
@@ -96,13 +114,18 @@ export class Job<Data = unknown, Result = unknown> {
   }
 
   /** Starts a run. With `undefined` as `data`, the run has the job's parameters. */
-  start(data: Data, options: RunOptions & SignalOptions = {}): Promise<Run<Result>> {
-    return new Start<Result>(this.#context, options.signal).one({ ...options, data });
+  async start(data: Data, options: RunOptions & SignalOptions = {}): Promise<Run<Result>> {
+    checkOptions("start", options, { ...RUN_OPTIONS, ...SIGNAL });
+    return await new Start<Result>(this.#context, options.signal).one({ ...options, data });
   }
 
   /** Starts a run for each input in few calls, and keeps their order. */
-  startMany(inputs: Iterable<RunInput<Data>>, options: SignalOptions = {}): Promise<Run<Result>[]> {
-    return new Start<Result>(this.#context, options.signal).many(inputs);
+  async startMany(
+    inputs: Iterable<RunInput<Data>>,
+    options: SignalOptions = {},
+  ): Promise<Run<Result>[]> {
+    checkOptions("startMany", options, SIGNAL);
+    return await new Start<Result>(this.#context, options.signal).many(inputs);
   }
 
   /** Returns the handle of the run that was started with `key`. It sends no request. */
@@ -112,6 +135,12 @@ export class Job<Data = unknown, Result = unknown> {
 
   /** Waits for runs of this job, and reads their results in pages. It throws the first failure. */
   async results(runs: readonly Run<Result>[], options: WaitOptions = {}): Promise<Result[]> {
+    checkOptions("results", options, WAIT_OPTIONS);
+    // The call has only the runs' names, and this job may have runs with the same keys.
+    const foreign = runs.findIndex((run) => run.job !== this.name);
+    if (foreign >= 0) {
+      throw new TypeError(`entry ${foreign} of results is not a run of job ${this.name}`);
+    }
     return (
       (await runs.at(-1)?.limited(options, async (signal) => {
         const pages: Result[][] = [];
@@ -126,6 +155,7 @@ export class Job<Data = unknown, Result = unknown> {
 
   /** Starts a worker for the tasks of this job. */
   worker(options: WorkerOptions, handler: TaskHandler<Data, Result>): Worker {
+    checkOptions("worker", options, WORKER_OPTIONS);
     const { connection, component, format } = this.#context;
     return new Worker(
       connection,

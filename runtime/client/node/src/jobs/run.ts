@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { ControlParamsAction, DescribeRunResult, Outcome } from "../api/tasks_gen.ts";
 import type { ReadResultsParams, RunFacts, RunFactsState, Tasks } from "../api/tasks_gen.ts";
+import { checkOptions, type Kinds, SIGNAL } from "../core/checks.ts";
 import { callingTask, type Connection, POLL_MS } from "../core/connection.ts";
 import { type Duration, Linked, optionalMs, sleep } from "../core/time.ts";
 import { fieldsOf, hasCode, isInterruption, messageOf, TroupeError } from "../errors.ts";
@@ -26,10 +27,14 @@ export interface WaitOptions extends SignalOptions {
   timeout?: Duration;
 }
 
+export const WAIT_OPTIONS: Kinds<WaitOptions> = { timeout: "any", ...SIGNAL };
+
 export interface ResultOptions extends WaitOptions {
   /** By default, the only final task. */
   task?: string;
 }
+
+const RESULT_OPTIONS: Kinds<ResultOptions> = { task: "a string", ...WAIT_OPTIONS };
 
 export interface RunStatus {
   state: RunFactsState;
@@ -81,6 +86,7 @@ export function checkPriority(priority: number | undefined): void {
 
 /** The handle of a run. */
 export class Run<Result = unknown> {
+  readonly job: string;
   /** `Job.run` makes the handle again from it. */
   readonly key: string;
   /** The run's name for workers and for the generated calls. */
@@ -91,6 +97,7 @@ export class Run<Result = unknown> {
 
   /** @internal */
   constructor(job: JobContext, key: string) {
+    this.job = job.name;
     this.key = key;
     this.name = /^[\w-]{1,64}$/.test(key) ? `k-${key}` : `h-${hash("sha256", key).slice(0, 32)}`;
     this.#job = job;
@@ -101,19 +108,22 @@ export class Run<Result = unknown> {
   }
 
   /** Reads the current state, and does not wait for the run's end. */
-  async status({ signal }: SignalOptions = {}): Promise<RunStatus> {
-    const { summary, waiting, progress } = await this.#describe(signal);
+  async status(options: SignalOptions = {}): Promise<RunStatus> {
+    checkOptions("status", options, SIGNAL);
+    const { summary, waiting, progress } = await this.#describe(options.signal);
     return { state: summary.state, waiting, progress: progress.toString() };
   }
 
   /** Waits for the run's end, also through outages. */
-  wait(options: WaitOptions = {}): Promise<RunFactsState> {
-    return this.limited(options, async (signal) => (await this.awaitEnd(signal)).state);
+  async wait(options: WaitOptions = {}): Promise<RunFactsState> {
+    checkOptions("wait", options, WAIT_OPTIONS);
+    return await this.limited(options, async (signal) => (await this.awaitEnd(signal)).state);
   }
 
   /** Waits for the end. Throws `run_failed` or `run_cancelled`, unless `task` has succeeded. */
-  result(options: ResultOptions = {}): Promise<Result> {
-    return this.limited(options, async (signal) => {
+  async result(options: ResultOptions = {}): Promise<Result> {
+    checkOptions("result", options, RESULT_OPTIONS);
+    return await this.limited(options, async (signal) => {
       const { task } = options,
         { outcome } = await this.awaitEnd(signal);
       return outcome && outcome.code !== "active" && task === undefined
@@ -123,8 +133,9 @@ export class Run<Result = unknown> {
   }
 
   /** Like `result`, but returns one result for each item of a fanned-out task, in order. */
-  results(options: ResultOptions = {}): Promise<Result[]> {
-    return this.limited(options, async (signal) => {
+  async results(options: ResultOptions = {}): Promise<Result[]> {
+    checkOptions("results", options, RESULT_OPTIONS);
+    return await this.limited(options, async (signal) => {
       await this.awaitEnd(signal);
       return await readResults<Result>(
         this.#job,
@@ -224,6 +235,7 @@ export class Run<Result = unknown> {
   }
 
   #control(action: ControlParamsAction, options: SignalOptions, priority?: number) {
+    checkOptions(action, options, SIGNAL);
     return this.#job.tasks.control(
       { action, job: this.#job.name, run: this.name, priority },
       options,

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { type RunInputs, Tasks } from "../api/tasks_gen.ts";
+import { checkOptions, type Kinds } from "../core/checks.ts";
 import { BatchLimit, SMALL_BATCH_BYTES } from "../core/batch_limit.ts";
 import { via } from "../core/connection.ts";
 import { type Duration, now, optionalMs, since } from "../core/time.ts";
@@ -33,10 +34,23 @@ export interface RunOptions {
   patience?: Duration;
 }
 
+export const RUN_OPTIONS: Kinds<RunOptions> = {
+  key: "a string",
+  priority: "a number",
+  tenant: "a string",
+  delay: "any",
+  at: "a Date",
+  labels: "an array",
+  costs: "an object",
+  patience: "any",
+};
+
 export interface RunInput<Data> extends RunOptions {
   /** With `undefined`, the run has the job's parameters. */
   data: Data;
 }
+
+const INPUT_FIELDS: Kinds<RunInput<unknown>> = { data: "any", ...RUN_OPTIONS };
 
 /** The error of `start` and `startMany`. A full job has the `recipeCode` "job_full". */
 export class StartError extends TroupeError {
@@ -86,6 +100,7 @@ export class Start<Result> {
     for (const input of inputs) {
       const number = this.#runs.length;
       try {
+        checkOptions("a run", input, INPUT_FIELDS);
         this.#add(input);
       } catch (cause) {
         throw new StartError("bad_request", `input ${number} is invalid: ${messageOf(cause)}`, {
@@ -120,7 +135,7 @@ export class Start<Result> {
     if (at && (delay !== undefined || Number.isNaN(at.getTime()))) {
       throw new TroupeError(
         "bad_request",
-        "a run has a delay or a valid start time; set only one " + "of delay and at",
+        "a run has a delay or a valid start time; set only one of delay and at",
       );
     }
     const run = new Run<Result>(this.#job, key);

@@ -1,4 +1,5 @@
 import { Queues } from "../api/queues_gen.ts";
+import { type Kinds, SIGNAL } from "../core/checks.ts";
 import { type Connection, POLL_MS, type Sender, via } from "../core/connection.ts";
 import { RenewedSession } from "../core/session.ts";
 import { CHECK_MS, type Duration, isTurnOver, Linked, milliseconds } from "../core/time.ts";
@@ -34,6 +35,14 @@ export interface ConsumeOptions {
   /** Drains: the running handlers finish, their outcomes are reported, and `consume` resolves. */
   signal?: AbortSignal;
 }
+
+export const CONSUME_OPTIONS: Kinds<ConsumeOptions> = {
+  concurrency: "a number",
+  prefetch: "a number",
+  visibility: "any",
+  retryDelay: "any",
+  ...SIGNAL,
+};
 
 function receipts(deliveries: Delivery[]): string[] {
   return deliveries.map((each) => each.message.receipt);

@@ -1,9 +1,10 @@
 import { Queues } from "../api/queues_gen.ts";
+import { checkHandler, checkOptions, type Kinds, SIGNAL } from "../core/checks.ts";
 import { type Connection, via } from "../core/connection.ts";
 import { type Duration, optionalMs } from "../core/time.ts";
 import { isResultGone } from "../errors.ts";
 import { encodeValue, type HandleOptions, type SignalOptions } from "../format.ts";
-import { type ConsumeOptions, Consumer, type Message } from "./consumer.ts";
+import { CONSUME_OPTIONS, type ConsumeOptions, Consumer, type Message } from "./consumer.ts";
 
 export interface PutOptions {
   /** Another put with this id adds nothing within the mount's `dedup_window`. */
@@ -16,6 +17,15 @@ export interface PutOptions {
   /** The message is dropped if it still waits this long after the put. */
   ttl?: Duration;
 }
+
+const PUT_OPTIONS: Kinds<PutOptions> = {
+  dedupId: "a string",
+  delay: "any",
+  group: "a string",
+  priority: "a number",
+  ttl: "any",
+};
+const MESSAGE_FIELDS = { data: "any", ...PUT_OPTIONS } as const;
 
 /** A work queue. The first put creates it. */
 export class Queue<Data = unknown> {
@@ -32,7 +42,9 @@ export class Queue<Data = unknown> {
 
   /** Adds a message once. Returns its id, which is empty if the server has lost it for a retry. */
   async put(data: Data, options: PutOptions & SignalOptions = {}): Promise<string> {
-    return (await this.putMany([{ ...options, data }], options))[0];
+    checkOptions("put", options, { ...PUT_OPTIONS, ...SIGNAL });
+    const { signal, ...fields } = options;
+    return (await this.putMany([{ ...fields, data }], { signal }))[0];
   }
 
   /** Adds up to 500 messages atomically, and returns their ids. */
@@ -40,6 +52,8 @@ export class Queue<Data = unknown> {
     inputs: readonly (PutOptions & { data: Data })[],
     options: SignalOptions = {},
   ): Promise<string[]> {
+    checkOptions("putMany", options, SIGNAL);
+    for (const input of inputs) checkOptions("a message", input, MESSAGE_FIELDS);
     const { format = "json", component } = this.#options;
     const messages = inputs.map(({ data, dedupId, delay, group, priority, ttl }) => ({
       data: encodeValue(data, format),
@@ -78,6 +92,8 @@ export class Queue<Data = unknown> {
     handler: (message: Message<Data>) => unknown,
     options: ConsumeOptions = {},
   ): Promise<void> {
+    checkHandler("consume(handler, options)", handler);
+    checkOptions("consume", options, CONSUME_OPTIONS);
     await new Consumer(
       this.#connection,
       this.name,

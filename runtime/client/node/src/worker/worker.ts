@@ -1,9 +1,10 @@
 import { statSync } from "node:fs";
+import { checkHandler, type Kinds, SIGNAL } from "../core/checks.ts";
 import type { Connection } from "../core/connection.ts";
 import { CLOSE_TIMEOUT_MS } from "../core/session.ts";
 import { Linked, now, onAbort, positiveInteger, since, sleep } from "../core/time.ts";
 import { hasCode, isInterruption, messageOf, TroupeError } from "../errors.ts";
-import type { HandleOptions } from "../format.ts";
+import { HANDLE_OPTIONS, type HandleOptions } from "../format.ts";
 import { Inbox } from "./inbox.ts";
 import type { TaskHandler } from "./task.ts";
 
@@ -27,10 +28,26 @@ export interface WorkerOptions {
   signal?: AbortSignal;
 }
 
+export const WORKER_OPTIONS: Kinds<WorkerOptions> = {
+  slots: "a number",
+  labels: "an array",
+  resources: "an object",
+  load: "any",
+  secretsDir: "a string",
+  namePrefix: "a string",
+  ...SIGNAL,
+};
+
 export interface WorkerSettings extends WorkerOptions, HandleOptions {
   /** The jobs to take. A name may end in `*`. */
   jobs: readonly string[];
 }
+
+export const WORKER_SETTINGS: Kinds<WorkerSettings> = {
+  jobs: "an array",
+  ...WORKER_OPTIONS,
+  ...HANDLE_OPTIONS,
+};
 
 /** Executes tasks, also across outages. After a lost session, it keeps them for `worker_grace`. */
 export class Worker implements AsyncDisposable {
@@ -42,14 +59,14 @@ export class Worker implements AsyncDisposable {
 
   /** @internal */
   constructor(connection: Connection, settings: WorkerSettings, handler: TaskHandler) {
-    const { slots = 1, jobs, secretsDir, load = 0 } = settings;
+    const { slots = 1, jobs = [], secretsDir, load = 0 }: Partial<WorkerSettings> = settings;
     positiveInteger(slots, "slots");
-    if (typeof handler !== "function") throw new TypeError("a worker needs options and a handler");
+    checkHandler("worker(options, handler)", handler);
     if (jobs.length === 0) throw new TypeError('a worker must name its jobs, or ["*"] for all');
     if (secretsDir && !statSync(secretsDir, { throwIfNoEntry: false })?.isDirectory()) {
       throw new TypeError(`secretsDir ${secretsDir} is not a directory`);
     }
-    if (typeof load === "number" && !(load >= 0 && load <= MAX_LOAD)) {
+    if (typeof load !== "function" && !(load >= 0 && load <= MAX_LOAD)) {
       throw new RangeError(`a worker's load must be a function or from 0 to 10^9, not ${load}`);
     }
     this.#connection = connection;

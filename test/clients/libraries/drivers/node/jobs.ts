@@ -47,7 +47,7 @@ export async function useJob(troupe: Troupe, c: Fields): Promise<unknown> {
     case "status":
       return run().status();
     case "wait":
-      return run().wait(waiting);
+      return run().wait({ timeout: c.timeout_ms });
     case "result":
       return run().result(waiting);
     case "results":
