@@ -16,6 +16,7 @@ Labels = Iterable[str]
 Costs = Mapping[str, int]
 
 MAX_ACTIVE = 3000  # The server's limit.
+MAX_DELAY_MS = 3653 * 86_400_000  # The server's limit, ten years.
 DEFAULT_BACKLOG = 100_000
 
 _FAILURE_TARGETS = ("receiver", "webhook", "queue", "topic", "job")
@@ -111,6 +112,9 @@ def option_fields(*, priority: int | None, delay: Duration | None, at: datetime.
         raise _invalid("a run can have a delay or a start time, but not both")
     # A negative delay is the rest of a time that has passed.
     if delay is not None and (delay_ms := duration_ms(max(_seconds(delay, "delay"), 0), "delay")):
+        if delay_ms > MAX_DELAY_MS:  # The server's error would speak of milliseconds.
+            raise _invalid(f"a delay of {delay_ms // 1000} seconds is over ten years; for a point "
+                           "in time, pass `at=` with a datetime")
         fields["delay_ms"] = delay_ms
     if at is not None:
         fields["start_at_ms"] = _time_ms(at)
