@@ -452,7 +452,9 @@ class AfterRestore(CommandCase):
         self.restore("--from-data-dir copy")
         self.troupe("topic", "publish", "orders", "new")
         for consumer in (committing, fetching):
-            self.assertEqual([next(consumer).data for _ in range(2)], [b"kept", b"new"])
+            self.assertEqual(next(consumer).data, b"kept")
+            consumer.commit()
+            self.assertEqual(next(consumer).data, b"new")
         wait_until(lambda: output().endswith("new\n"), "the new message")
         fetching.commit()
         self.restore(f"--from-data-dir {self.server.data_dir}")  # The sessions survive this one.
