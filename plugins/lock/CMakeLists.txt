@@ -109,7 +109,7 @@ troupe_add_plugin(
         test/support/desk_world.cpp
         test/support/codec/lock_caller.cpp)
 # blocking_client::lock, which every user of the request structs can thus link.
-target_sources(plugin_lock_structs PRIVATE client/codec/lock_handle.cpp)
+target_sources(plugin_lock_structs PRIVATE client/codec/blocking_lock.cpp)
 # troupe/recipes/lock_monitor.hpp; client/ installs it.
 target_include_directories(plugin_lock_structs
                            INTERFACE "$<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/client/include>")
