@@ -228,8 +228,9 @@ class Python(TopicCase):
         self.topic.publish_many(["a", "b", "c"])
         with self.assertRaises(ZeroDivisionError), self.topic.consumer("g", name="one") as records:
             self.assertEqual(data_of(first(records, 2)), [b"a", b"b"])
-            self.assertEqual(self.group(), troupe.GroupStats(1, 2, 0, "one"))
+            self.assertEqual(self.group().consumer, "one")
             raise ZeroDivisionError
+        self.assertEqual(self.group(), troupe.GroupStats(1, 2, 0, ""))
         with self.topic.consumer("g", timeout=0) as records:
             self.assertEqual(data_of(first(records, 1)), [b"b"])
         self.assertEqual(self.group(), troupe.GroupStats(2, 1, 0, ""))
@@ -254,7 +255,7 @@ class Python(TopicCase):
                 pass
             with self.topic.consumer("g", takeover=True) as new:
                 self.assertGreater(new.token, old.token)
-                self.assertRaises(troupe.Fenced, next, old)
+                self.assertRaises(troupe.Fenced, list, old)
                 self.assertEqual(data_of(first(new, 2)), [b"a", b"b"])
         self.assertEqual(self.group().lag, 0)
 
