@@ -148,7 +148,7 @@ class Awaiting(unittest.TestCase):
         cursor = added[2]
         self.call("report", worker="w", reports=[attempt_of(tasks[0]) | {"state": "succeeded"}])
         self.assertEqual(changes(wait_ms=30_000)[:2], ([], [tasks[0]["name"]]))
-        cursor = "1-0"  # That of an earlier leader.
+        cursor = "1-0"  # A cursor of an earlier leader.
         self.assertEqual(changes(wait_ms=30_000), ([], [], ""))
 
     def test_a_header_marks_the_calls_of_a_task_for_its_own_job(self) -> None:

@@ -26,7 +26,7 @@ class FrozenCase(unittest.TestCase):
         self.assertTrue(exchanges)
         for request, frozen in exchanges:
             if isinstance(request, list) and request[1] == "/recipes/queues/nack":
-                request[2].setdefault("delay_ms", 0)  # That was the default before 0.9.0.
+                request[2].setdefault("delay_ms", 0)  # The default of releases before 0.9.0.
             with self.subTest(request):
                 actual = answer(self.server, request)
                 self.assertEqual(comparable(actual, frozen, varying | MASKING), frozen)

@@ -109,7 +109,7 @@ func (w *worker) giveBackSurplus() {
 	free := w.options.Slots - w.offer.hungSlots
 	for _, task := range w.inbox {
 		if stage := task.progress.stage.Load(); stage == stageStarting || stage == stageRunning ||
-			stage == stageWaiting && task.progress.reportedIn.Load() != nil { // It counts as started.
+			stage == stageWaiting && task.progress.reportedIn.Load() != nil { // The task has a slot.
 			free--
 		} else if stage == stageWaiting && task.progress.cancelledAt.Load() == nil {
 			waiting = append(waiting, task)

@@ -30,7 +30,7 @@ def await_instances(balancer: Command, *lines: str) -> None:
 
 
 class Balancers(ProxiedCase):
-    without = ("node",)  # It has no balancer.
+    without = ("node",)  # The Node.js library has no balancer.
 
     def register(self, service: str, instance: str, address: str = "127.0.0.1", load: int = 0,
                  **fields: Any) -> None:

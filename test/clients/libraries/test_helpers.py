@@ -8,7 +8,7 @@ from support.api import Api
 from support.case import main
 
 WINDOW_BYTES = 64 * 1024
-WITHOUT_MIRRORS = ("node",)  # They have no observer either.
+WITHOUT_MIRRORS = ("node",)  # These libraries have no observer either.
 
 
 def acl(permissions):

@@ -78,7 +78,7 @@ class RequestCounts(ProxiedCase):
 
     def test_a_topic_consumer_commits_many_messages_at_once(self) -> None:
         def scenario(driver: Any, name: str) -> None:
-            if driver.language == "aio":  # It has no consumer.
+            if driver.language == "aio":  # asyncio has no topic consumer.
                 return
             topic = self.client.topic(name)
             for _ in range(COUNT // 100):

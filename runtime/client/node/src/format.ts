@@ -35,7 +35,7 @@ function stringify(value: unknown): string | undefined {
     const text = JSON.stringify(value);
     if (!LARGE_INTEGER.test(text)) return text;
   } catch {
-    /* It has a bigint, or the next call throws too. */
+    /* The value has a bigint, or the next call throws too. */
   }
   return JSON.stringify(value, exactly);
 }

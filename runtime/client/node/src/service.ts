@@ -29,7 +29,7 @@ export class Registration implements AsyncDisposable {
   readonly #own: RenewedSession;
   readonly #instance: RegisterParams; // With the last known weight.
   readonly #ending = new AbortController();
-  #session?: Session; // That of the last registration.
+  #session?: Session; // The session of the last registration.
   #token = 0n;
   #isReplaced = false;
   #kept?: Promise<TroupeError | undefined>;

@@ -14,7 +14,7 @@ _TEXT_TYPES = (("uuid", "UUID"), ("decimal", "Decimal"), ("datetime", "date"), (
 
 
 def _as_text(value: Any) -> str:
-    """It imports none of these slow modules: a value of theirs has loaded its own."""
+    """Looks the types up in `sys.modules`, because importing their modules is slow."""
     if not any(isinstance(value, getattr(sys.modules.get(module), name, ()))
                for module, name in _TEXT_TYPES):
         raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")

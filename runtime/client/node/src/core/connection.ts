@@ -37,7 +37,7 @@ export function via(sender: Sender, settings: Partial<Request> = {}): Caller {
   };
 }
 
-/** What the helpers of one client share. Its `send` uses no session. */
+/** The state that the helpers of one client share. Its `send` uses no session. */
 export class Connection implements Sender {
   readonly transport: Transport;
   readonly sessionTimeoutMs: number;

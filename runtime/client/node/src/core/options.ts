@@ -23,7 +23,7 @@ export interface ConnectOptions {
   tls?: TlsOptions;
   /** Without a login, TROUPE_AUTH_TOKEN or TROUPE_AUTH_TOKEN_FILE supplies the token. */
   token?: string;
-  /** It is read again when the server rejects its token. */
+  /** The file is read again when the server rejects its token. */
   tokenFile?: string;
   /** A digest identity. */
   user?: string;

@@ -66,7 +66,8 @@ export class Overlap {
       forget();
       this.#onEnd = undefined;
       this.wasSent = newest.wasSent;
-      if (!newest.wasSent && isWrite(request)) newest.drop(); // It leaves nothing in doubt.
+      // An attempt that is dropped before it is sent cannot take effect.
+      if (!newest.wasSent && isWrite(request)) newest.drop();
       outcome.resolve(result);
     };
     const check = () => {

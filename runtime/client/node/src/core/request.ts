@@ -16,10 +16,10 @@ export interface Request extends Omit<Call, "signal"> {
   callingTask?: string;
   /** For all attempts, beside the wait; by default the client's timeout. */
   limitMs?: number;
-  /** It may be repeated without a key, and its outcome does not matter. */
+  /** The request may be repeated without a key, and its outcome does not matter. */
   isIdempotent?: boolean;
   isStream?: boolean;
-  /** It keeps a session or a worker alive, so it never waits behind the program's calls. */
+  /** The request keeps a session or a worker alive, so it never waits behind other calls. */
   isUrgent?: boolean;
   /** Makes a second attempt end the wait. An abort could lose a result that is on its way. */
   endWait?: AbortSignal;

@@ -11,7 +11,7 @@ import type { RunMonitor } from "./monitor.ts";
 const MAX_LEAD_MS = 1000; // A wait asks why its run has not ended so long before its timeout.
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
-/** What the runs of one job's handle share. */
+/** The state that the runs of one job's handle share. */
 export interface JobContext {
   name: string;
   format: Format;
@@ -249,7 +249,7 @@ export class Run<Result = unknown> {
         { signal },
       );
       if (found.summary) return { ...found, summary: found.summary };
-      throw new TroupeError("no_node", found.text.trim()); // It says why the run was dropped.
+      throw new TroupeError("no_node", found.text.trim()); // The reason for the dropped run.
     } catch (error) {
       if (!hasCode(error, "no_node")) throw error;
       const hint = this.key.startsWith("k-")

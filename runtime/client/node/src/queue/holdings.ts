@@ -15,7 +15,7 @@ export interface Delivery {
   session: Session;
   /** The visibility timeout began no earlier. */
   confirmedAt: number;
-  /** It could not start when it arrived. */
+  /** No handler was free when the message arrived. */
   isPrefetched: boolean;
   /** False once the message is lost, handled or released. */
   needsExtension: boolean;

@@ -26,7 +26,7 @@ export class Attempt {
   readonly output = new Output();
   details?: TaskDetails;
   detailsError?: unknown;
-  /** It only moves on. The attempt has a slot while it is starting or running. */
+  /** The stage only advances. The attempt has a slot while it is starting or running. */
   stage: "waiting" | "starting" | "running" | "over" = "waiting";
   /** The handler runs, or its outcome is unreported. */
   hasWork = false;

@@ -47,7 +47,7 @@ export class Inbox implements Receiver {
   readonly #leftSinceReports = new Set<string>();
   #cursor?: { text: string; registration: number };
   #waking = new AbortController();
-  #room?: AbortController; // It ends the pause of a full worker.
+  #room?: AbortController; // Ends the pause of a full worker.
   #isDraining = false; // As in the last offer.
   #isFinal = false; // The inbox was read after the scheduler had learnt of the drain.
   #isOfferReduced = false;

@@ -93,7 +93,7 @@ export class Membership {
     try {
       return await action(new Tasks(caller, this.#settings.component));
     } catch (error) {
-      // That is also the scheduler's answer to a session that no longer has the name.
+      // The scheduler also answers no_auth to a session that no longer has the worker's name.
       if (hasCode(error, "no_auth")) await session.confirm();
       throw error;
     }

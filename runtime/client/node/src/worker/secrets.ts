@@ -63,7 +63,7 @@ export class Mask {
   readonly #secrets: string[];
   readonly #values: string[]; // These and #held have one character for each byte.
   #held = ""; // The next chunk could make these bytes a value.
-  #hidden = 0; // So many of the next bytes belong to an occurrence that has begun.
+  #hidden = 0; // The number of further bytes of a secret that has begun.
   #isInRun = false; // The previous byte was hidden.
 
   constructor(secrets: string[]) {

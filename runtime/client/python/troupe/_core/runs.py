@@ -197,7 +197,7 @@ class _EndWait:
                     outcomes = await read_outcomes(self.read, runs=[self._run.name],
                                                    task=task or "", items=items)
                 except NoNode:
-                    await self.ended()  # It explains a missing run.
+                    await self.ended()  # If the run is missing, this raises a clearer error.
                     raise
             if not outcomes or outcomes[-1]["code"] != "active":
                 return outcomes
@@ -270,7 +270,7 @@ async def results_of_runs(runs: list[Run], task: str | None, timeout: float | No
             outcomes = (await wait_for(page[0]).read(
                 "read_results", runs=[run.name for run in page], task=task or ""))["outcomes"]
         except NoNode:
-            await wait_for(page[0]).ended()  # It explains a missing run.
+            await wait_for(page[0]).ended()  # If the run is missing, this raises a clearer error.
             raise
         active = [index for index, outcome in enumerate(outcomes) if outcome["code"] == "active"]
         results += map(result_in, outcomes[:active[0]] if active else outcomes)

@@ -65,7 +65,7 @@ class Attempt:
         self.began = self._heartbeat_due = self._progress_due = math.inf
         self._sent_progress = b""
         self._grace_s = 0.0  # The job's `worker_grace`.
-        self._grace_end = math.inf  # It is finite while the worker has no session.
+        self._grace_end = math.inf  # Finite while the worker has no session.
         self._has_heartbeats = True
         self._timeout_at = math.inf
         self._port = self._registration.port

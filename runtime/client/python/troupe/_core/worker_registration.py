@@ -18,7 +18,7 @@ from .worker_load import Load, LoadMeter
 from .worker_slots import Offer
 
 SESSION_CHECK_S = 0.25
-READS = ("describe_task", "read_results")  # They need no worker.
+READS = ("describe_task", "read_results")  # These methods need no registered worker.
 PREFIX = r"[A-Za-z0-9_-]{1,40}"
 
 

@@ -36,7 +36,7 @@ class Timer:
         self._is_running = False
         self._interval = SESSION_CHECK_S  # Only a short heartbeat timeout lowers it.
         self._hurried = self._port.event()
-        self._logs_due = 0.0  # It is infinite while a job sends the logs.
+        self._logs_due = 0.0  # Infinite while a job sends the logs.
         self._has_warned = False
 
     def add(self, attempt: "Attempt") -> None:

@@ -34,7 +34,8 @@ final class RunReader {
     while (true) {
       EndedRun ended = deadline.hasPassed() ? null : job.monitor.await(run, deadline);
       if (ended == null) return lastCheck();
-      if (ended.summary() == null) ended = new EndedRun(read(run::describe)); // That says why.
+      // Without a summary, the run is missing or forbidden, and `describe` throws the reason.
+      if (ended.summary() == null) ended = new EndedRun(read(run::describe));
       if (ended.summary().state() != RunFactsState.ACTIVE) return ended;
       new Signal().await(Deadline.min(Outage.PAUSE, deadline.remaining())); // It has just started.
     }
@@ -98,7 +99,7 @@ final class RunReader {
     try {
       return read(() -> job.tasks.readResults(query));
     } catch (TroupeException.NoNode missing) {
-      read(run::describe); // It explains a missing run.
+      read(run::describe); // If the run is missing, this throws a clearer error.
       throw missing;
     }
   }

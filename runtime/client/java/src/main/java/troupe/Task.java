@@ -136,6 +136,7 @@ public final class Task {
       // Only a server that has this error knows the field.
       found = worker.call(tasks -> tasks.describeTask(params.withoutResult(true)));
     }
-    return Codec.decode(Codec.encode(found), Tasks.TaskDetails.class); // It has the same fields.
+    // Both types have the same fields.
+    return Codec.decode(Codec.encode(found), Tasks.TaskDetails.class);
   }
 }
