@@ -76,6 +76,7 @@ TEST_CASE("a chunk or a history record is refused, or survives being written aga
 
 TEST_CASE("the keys of the index keep their stored form", "[backlog]") {
   backlog_desk f{1};
+  f.tree.ensemble_level = {troupe::min_level};  // Level 9 adds the keys of `backlog-chunk-3`.
   f.start("first");
   f.start("line", "acme", 3);
   f.start_later("delay", 1'000);

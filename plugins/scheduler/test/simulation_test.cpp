@@ -110,11 +110,11 @@ TEST_CASE("a native worker that gets many tasks at once looks into its inbox onc
 
 TEST_CASE("calls that make no sense are refused, and nothing else suffers", "[simulation]") {
   world w{4};
-  for (std::uint16_t method = 0; method <= 28; ++method) {
+  for (std::uint16_t method = 0; method <= 29; ++method) {
     const auto answer = w.ask([&](const auto& at) { return w.calls.garbage(at, method); });
     CHECK(answer.error == error_code::bad_arguments);
   }
-  CHECK(w.ask([&](const auto& at) { return w.calls.garbage(at, 29); }).error ==
+  CHECK(w.ask([&](const auto& at) { return w.calls.garbage(at, 30); }).error ==
         error_code::unimplemented);
   job_definition job;
   job.name = "j";

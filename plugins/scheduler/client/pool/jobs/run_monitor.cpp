@@ -149,8 +149,7 @@ run_monitor::cost run_monitor::list_active(const std::string& job_name,
     if (!page) return session_.is_outage(page.error()) ? cost{} : cost{total};
     for (const auto& listed : page->runs)
       active.insert(listed.run);
-    // From "/h/" on, the pages are the history.
-    if (page->next.empty() || page->next.find("/h/") != std::string::npos) return total;
+    if (page->next.empty()) return total;
     request.after = page->next;
   }
 }
