@@ -25,7 +25,7 @@ from typing import Any
 
 from . import isolation, network
 from .case import Worker
-from .servers import ROOT, troupe_program, wait_until
+from .servers import ROOT, SUPER_DIGEST, troupe_program, wait_until
 
 EXAMPLES = ROOT / "configs" / "embedded"
 BUILD = pathlib.Path(os.environ.get("TROUPE_BUILD", ROOT / "build" / "release"))
@@ -202,6 +202,7 @@ class Bank:
         text = re.sub(r"127\.0\.0\.1:288(\d)", rf"host-\1:{PEER_PORT}", text)
         text = text.replace("peer.tcp,", f'peer.tcp, listen: "0.0.0.0:{PEER_PORT}", '
                                          "secret: a-secret-of-the-three-hosts,")
+        text = text.replace("gateway.rpc,", f'gateway.rpc, super_digest: "{SUPER_DIGEST}",')
         (self.folder / "bank.yaml").write_text(text, "utf-8")
         for number in (1, 2, 3):
             self.start(number)

@@ -18,7 +18,7 @@ from support.bank import (BANK_PORT, DEADLINE_S, EXAMPLES, MAX_INTEREST, PEER_PO
                           Bank, Host)
 from support.case import main
 from support.secure import run_troupe
-from support.servers import ROOT, wait_until
+from support.servers import ROOT, SUPER_LOGIN, wait_until
 
 WHY_NOT = network.impossible()
 
@@ -169,6 +169,16 @@ class Faults(BankCase):
             self.bank.start(number)
             self.bank.await_service(1, 2, 3)
             self.pause_and_resume(number)
+        self.bank.audit()
+
+    def test_the_leadership_moves_to_each_host(self):
+        self.bank.open()
+        for number in (1, 2, 3, 1):  # Host 1 may lead at the start.
+            words = [f"--auth=digest:{SUPER_LOGIN}", "member", "transfer-leader", str(number)]
+            self.bank.wait(lambda words=words, number=number:
+                           self.bank.troupe(number, *words) == {"leader": number},
+                           f"host {number} to lead")
+            self.bank.await_service(1, 2, 3)
         self.bank.audit()
 
     def test_accounts_move_to_a_lagging_follower(self):
