@@ -35,6 +35,10 @@ public:
   /// Changes whenever a message becomes due, other than by a repetition.
   [[nodiscard]] sdk::znode bell() const;
   [[nodiscard]] std::optional<waiting_message> first(std::string_view key) const;
+  /// Whether a host has taken the key's first message exactly once.
+  [[nodiscard]] bool is_in_first_delivery(std::string_view key) const {
+    return mailbox_of(key).firings == 1;
+  }
 
   /// Appends a message. It may precede the end of `reindex_some`.
   void post(std::string_view key, std::string_view sender, std::string_view content);

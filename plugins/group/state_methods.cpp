@@ -288,6 +288,12 @@ void drop_message(sdk::txn& txn, api::Groups::DropMessageParams::Reader params,
                      troupe::formatted("the group {} has no such message for this key; `troupe "
                                        "doctor` names a key whose message repeats",
                                        group.name()));
+  // A finding outlasts the drop of its message, so an operator may repeat the command.
+  if (!is_host && params.getId() == 0 && messages.is_in_first_delivery(key))
+    sdk::txn::refuse(troupe::error_code::bad_arguments,
+                     troupe::formatted("this key's first message in the group {} is in its first "
+                                       "delivery, so it stays; drop it only if a host repeats it",
+                                       group.name()));
   messages.remove(*first);
   results.setId(first->id);
   if (txn.allows(group.root(), troupe::permission_read, txn.caller()))

@@ -197,8 +197,11 @@ class Messages(StatesCase):
         with self.refused("bad_version", "has removed it"):
             ann.send("b", "11", handled=first["id"])
         self.assertEqual((first["content"], second["content"]), ("1", "2"))
+        self.assertIn("first delivery", self.run_group("drop-message", "b", code=3))
+        self.assertEqual(wait_until(ann.take_messages, "the repetition"), [second])
         self.run_group("drop-message", "b")
         [third] = ann.take_messages()
+        self.assertIn("first delivery", self.run_group("drop-message", "b", code=3))
         self.assertEqual(ann.send("b", "13", handled=third["id"])["deliveries"], [])
         self.assertIn("no such message", self.run_group("drop-message", "b", code=3))
 

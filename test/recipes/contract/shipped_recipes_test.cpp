@@ -342,7 +342,7 @@ TEST_CASE("recipe.group") {
       {"save_and_send", adds, R"({"group": "d", "key": "s", "token": "${assignment/owned/0/token}",
            "messages": [{"key": "k", "content": "hello"}]})"},
       {"take_messages", frees, R"({"group": "d", "grants": ${assignment/owned}})"},
-      {"drop_message", frees, R"({"group": "d", "key": "k"})"},
+      {"drop_message", frees, "{" + owned_key + "}"},
       {"report", frees, "{" + durable_member + R"(, "entities": 1})"},
       {"delete_state", frees, R"({"group": "d", "key": "k"})"},
       {"mark_leaving", frees, "{" + durable_member + "}"},

@@ -1,4 +1,5 @@
 /// `send`, `commit` and `now` of `groups::stateful`, on a server and in the tester.
+#include <troupe/client/blocking_client.hpp>
 #include <troupe/patterns/entity_tester.hpp>
 #include <troupe/patterns/stateful.hpp>
 #include <troupe/recipes/queue.hpp>
@@ -89,7 +90,15 @@ TEST_CASE("stateful: a refused message is dropped, and a failing one holds back 
   world.await_state("parcels", "c", "13");
   world.await_state("parcels", "d", "1");
   CHECK(world.ask("d", "add", "-") == "1-");
-  CHECK(world.call(groups::drop_message{"parcels", "d"}).sender == "parcels/a");
+  // The drop is refused until the message has been repeated.
+  blocking_client operator_client{world.servers};
+  const groups::drop_message drop{"parcels", "d"};
+  const auto deadline = std::chrono::steady_clock::now() + pattern_deadline;
+  auto dropped = operator_client.call(drop);
+  while (!dropped && std::chrono::steady_clock::now() < deadline)
+    dropped = operator_client.call(drop);
+  REQUIRE(dropped.ok());
+  CHECK(dropped->sender == "parcels/a");
   world.await_state("parcels", "d", "1-3");
 }
 

@@ -72,7 +72,7 @@ def groups():
         (READ_WRITE, durable("take_alarms", grants=[grant])),
         (WRITE,      send),
         (READ_WRITE, durable("take_messages", grants=[grant])),
-        (WRITE,      durable("drop_message", key=SECRET)),
+        (WRITE,      durable("drop_message", key=SECRET, id="{take_messages.deliveries.0.id}")),
         (READ,       durable("list_states")),
         (ADMIN,      group("configure", partitions=1, settle_ms=0)),
         (WRITE,      group("join", member="one", data=SECRET)),
