@@ -29,6 +29,16 @@ void release_if_granted(client::blocking_transport& through, locks::acquire requ
       through.call(locks::release{.path = held.path, .token = held.token, .mount = request.mount});
 }
 
+/// The general messages of an ended wait name no lock.
+call_error with_lock_named(call_error error, const std::string& path) {
+  if (error.is(locks::refusal_kind::timed_out))
+    error.message =
+        formatted("the wait for the lock {} has timed out; retry, or wait longer", path);
+  else if (error.is(client::fault::cancelled))
+    error.message = formatted("the wait for the lock {} was stopped", path);
+  return error;
+}
+
 }  // namespace
 
 call_result<lock_handle> blocking_client::lock(std::string_view name, milliseconds wait,
@@ -44,7 +54,7 @@ call_result<lock_handle> blocking_client::lock(std::string_view name, millisecon
   const auto granted = transport_->call(request, limit);
   if (!granted) {
     if (may_be_granted(granted.error())) release_if_granted(*transport_, request);
-    return granted.error();
+    return with_lock_named(granted.error(), path);
   }
   const auto& held = granted->locks.at(0);
   lock_handle holder;

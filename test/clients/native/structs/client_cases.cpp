@@ -213,7 +213,10 @@ TEST_CASE("a lock ends with its scope, and a stopped waiter leaves the line") {
     while (client.ok(claims).claims.size() < 2)
       REQUIRE(waiting.wait_for(1ms) == std::future_status::timeout);
     stopping.request_stop();
-    CHECK(waiting.get().error().is(fault::cancelled));
+    const auto stopped = waiting.get().error();
+    CHECK(stopped.is(fault::cancelled));
+    CHECK(stopped.message.contains(claims.path));
+    CHECK(client.lock("scoped", 1ms).error().message.contains(claims.path));
   }
   auto next = client.lock("scoped", 60s);
   REQUIRE(next.ok());
