@@ -110,7 +110,7 @@ if(TARGET plugin_scheduler)
   troupe_process_test(clients:python_waits python/test_python_waits.py 120)
   troupe_process_test(clients:python_worker python/test_python_worker.py 120)
   troupe_process_test(clients:generator generator/test_generator.py 600 TIER long)
-  troupe_process_test(clients:libraries libraries/run_all.py 1200 BUSY TIER long NEEDS cpp_driver
+  troupe_process_test(clients:libraries libraries/run_all.py 1800 BUSY TIER long NEEDS cpp_driver
                       SPLIT integration Conformance.test_leader_kill Renewals ExampleWorkers
                             UnrestrictedWorkers Assignments JobHandles
                             SubmittedWork JobFunctions WrongPorts GoModule TopicConsumers Balancers

@@ -38,7 +38,8 @@ class PlacedRuns(HandleCase):
 
             for costs, pattern in (({"north": -1}, "0 to 10000"), ({"a b": 0}, "a b")):
                 runs = [{"key": "valid", "data": ""}, {"key": "bad", "data": "", "costs": costs}]
-                error = job.driver.send("start_many", job=job.name, runs=runs).next("error")
+                error = job.driver.send("start_many", job=job.name, runs=runs,
+                                        labels=["van"]).next("error")
                 self.assertEqual(error["code"], job.invalid)
                 self.assertRegex(error["message"], pattern)
             job.fails("status", "bad", "no_node")

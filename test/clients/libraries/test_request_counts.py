@@ -36,7 +36,7 @@ class RequestCounts(ProxiedCase):
         self.play(scenario)
 
     def test_the_results_of_a_fan_out(self) -> None:
-        shards = COUNT - 1  # A job has at most 1,000 tasks.
+        shards = COUNT - 2  # A job has at most 1,000 tasks, shards included.
 
         def scenario(driver: Any, name: str) -> None:
             self.client.recipe("tasks").define_job(job={"name": name, "tasks": [
