@@ -438,8 +438,7 @@ class AfterRestore(CommandCase):
                          ["kept", "lost-1", "lost-2", "new-1", "new-2", "new-3", "new-4"])
 
     def test_consumers_join_again(self):
-        client = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}"))
-        topic = client.topic("orders")
+        topic = self.enterContext(troupe.connect(f"127.0.0.1:{HTTP_PORT}")).topic("orders")
         topic.publish("kept")
         output = self.background("topic", "consume", "orders", "--group", "shell")
         committing, fetching = (self.enterContext(topic.consumer(group)) for group in "ab")
@@ -451,10 +450,9 @@ class AfterRestore(CommandCase):
         fetching.commit()
         self.restore("--from-data-dir copy")
         self.troupe("topic", "publish", "orders", "new")
-        for consumer in (committing, fetching):
-            self.assertEqual(next(consumer).data, b"kept")
-            consumer.commit()
-            self.assertEqual(next(consumer).data, b"new")
+        self.assertEqual([next(committing).data, committing.commit()], [b"kept", None])
+        self.assertEqual([next(each).data for each in (fetching, fetching, committing)],
+                         [b"kept", b"new", b"new"])
         wait_until(lambda: output().endswith("new\n"), "the new message")
         fetching.commit()
         self.restore(f"--from-data-dir {self.server.data_dir}")  # The sessions survive this one.

@@ -56,7 +56,8 @@ func (c Groups) Describe(ctx context.Context, p GroupsDescribeParams) (GroupsDes
 
 // DropMessage: Removes a key's first message, so that its next one is delivered. Fails with
 // `no_node` if there is none, or if `id` is given and differs. The key's owner passes its `token`,
-// and then needs only the permission to write.
+// and then needs only the permission to write. Without `id` and `token`, the call refuses a message
+// that a host has taken only once.
 func (c Groups) DropMessage(ctx context.Context, p GroupsDropMessageParams) (GroupsDropMessageResult, error) {
 	return Send[GroupsDropMessageResult](ctx, c.Caller, c.route("drop_message", false), p)
 }

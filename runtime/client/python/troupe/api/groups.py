@@ -79,7 +79,8 @@ class Groups(_api.Calls[_api.CallerT]):
                      wait_ms: int | None = None) -> _api.Request[DropMessageResult]:
         """Removes a key's first message, so that its next one is delivered. Fails with `no_node` if
         there is none, or if `id` is given and differs. The key's owner passes its `token`, and then
-        needs only the permission to write.
+        needs only the permission to write. Without `id` and `token`, the call refuses a message
+        that a host has taken only once.
 
         wait_ms: How long the call may wait, in milliseconds. Default: 0.
         """

@@ -65,7 +65,8 @@ public final class Groups {
   /**
    * Removes a key's first message, so that its next one is delivered. Fails with `no_node` if there
    * is none, or if `id` is given and differs. The key's owner passes its `token`, and then needs
-   * only the permission to write.
+   * only the permission to write. Without `id` and `token`, the call refuses a message that a host
+   * has taken only once.
    */
   public DropMessageResult dropMessage(DropMessageParams params) {
     return route("drop_message", false).send(caller, params, DropMessageResult.class);
