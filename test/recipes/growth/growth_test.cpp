@@ -226,6 +226,8 @@ private:
     for (const auto& path : paths) {
       if (first_paths_.contains(path) || path.find("careless") != std::string::npos) continue;
       if (is_of_bystander(path)) continue;
+      // A restore leaves one such znode for a job that had no run to release.
+      if (path.starts_with("/troupe/tasks/triggers/") && path.ends_with("/held")) continue;
       const auto created = site_.creation_of(path);
       if (!created) continue;
       added.emplace(path, *created);
