@@ -7,7 +7,7 @@ import random
 import threading
 import time
 
-from .bank import DEADLINE_S, PROGRAM, Bank, Host
+from .bank import DEADLINE_S, Bank, Host, example_program
 from .case import Worker
 
 QUIET_PERIOD_S = 2
@@ -35,7 +35,7 @@ class Auctions:
 
     def start(self, number: int, program: str = "auction") -> None:
         host = self.hosts[number] = Host(
-            [*self.bank.network.inside(number), str(PROGRAM.with_name(program)),
+            [*self.bank.network.inside(number), example_program(program),
              f"--server=127.0.0.1:219{number}", f"--host=host-{number}",
              "--trusted-network", f"--quiet-seconds={QUIET_PERIOD_S}"],
             self.bank.folder / f"auction-{number}.log", self.failures, self._observe)

@@ -48,6 +48,13 @@ def partition_of(key: str) -> int:
     return (value ^ value >> 32) % PARTITIONS
 
 
+def example_program(name: str) -> str:
+    path = PROGRAM.with_name(name)
+    if not path.exists():
+        raise FileNotFoundError(f"{path} does not exist; build the target {name}")
+    return str(path)
+
+
 class Host:
     """One run of a program that prints "LINE: ANSWER" for each input line.
 
@@ -172,7 +179,7 @@ class Bank:
 
     def start(self, number: int, program: str = "bank") -> None:
         host = self.hosts[number] = Host(
-            [*self.network.inside(number), str(PROGRAM.with_name(program)), f"--id={number}",
+            [*self.network.inside(number), example_program(program), f"--id={number}",
              f"--host=host-{number}", "--trusted-network"],
             self.folder / f"{number}.log", self.failures)
         self.case.addCleanup(host.kill)

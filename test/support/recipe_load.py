@@ -85,7 +85,9 @@ def use_tree(caller):
 def use_lock(caller):
     path, previous = "/troupe/locks/load", 0
     while True:
-        token = caller.call("locks/acquire", locks=[{"path": path}])["locks"][0]["token"]
+        # Leaders of 0.8.0 and 0.9.0 give a call without an owner different claims.
+        lock, = caller.call("locks/acquire", locks=[{"path": path}], owner="load")["locks"]
+        token = lock["token"]
         assert int(token) > previous, f"the fencing token {token} follows {previous}"
         previous = int(token)
         yield caller.call("locks/release", path=path, token=token)
