@@ -171,13 +171,15 @@ class Faults(BankCase):
             self.pause_and_resume(number)
         self.bank.audit()
 
+    def move_leadership(self, number):
+        words = [f"--auth=digest:{SUPER_LOGIN}", "member", "transfer-leader", str(number)]
+        self.bank.wait(lambda: self.bank.troupe(number, *words) == {"leader": number},
+                       f"host {number} to lead")
+
     def test_the_leadership_moves_to_each_host(self):
         self.bank.open()
         for number in (1, 2, 3, 1):  # Host 1 may lead at the start.
-            words = [f"--auth=digest:{SUPER_LOGIN}", "member", "transfer-leader", str(number)]
-            self.bank.wait(lambda words=words, number=number:
-                           self.bank.troupe(number, *words) == {"leader": number},
-                           f"host {number} to lead")
+            self.move_leadership(number)
             self.bank.await_service(1, 2, 3)
         self.bank.audit()
 
@@ -238,6 +240,7 @@ class Faults(BankCase):
     def test_doctor_reports_a_cut_and_an_interrupted_transfer_arrives(self):
         self.bank.open()
         self.bank.end_load()
+        self.move_leadership(3)  # The pause of host 2 must not start an election.
         payer, payee = self.bank.new_account_at(1), self.bank.new_account_at(2)
         rules = [["ip", "rule", "add", side, str(BANK_PORT), "blackhole"]
                  for side in ("sport", "dport")]
@@ -246,9 +249,15 @@ class Faults(BankCase):
         self.bank.transfer(payer, payee, 70, 1)
         self.bank.hosts[2].send(payer)
         self.await_cuts([True])
-        self.assertEqual([self.bank.capital(name) for name in (payer, payee)], [930, 1000])
+        # The credit travels through the ensemble, so the cut does not stop it.
+        self.bank.wait(lambda: [self.bank.capital(name) for name in (payer, payee)] == [930, 1070],
+                       "the credit to arrive during the cut")
 
+        # The payer's host dies before the payee's host can handle the second credit.
+        self.bank.hosts[2].pause()
+        self.bank.transfer(payer, payee, 30, 1)
         self.bank.hosts[1].kill()
+        self.bank.hosts[2].resume()
         self.await_cuts([])
         self.bank.audit()
 
