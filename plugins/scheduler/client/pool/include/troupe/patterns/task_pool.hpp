@@ -89,7 +89,8 @@ struct work_result {
 /// session for the job's `worker_grace`. It takes its slot until it has ended. An exit message to
 /// the pool returns the tasks that have not started, and lets the actors finish the others.
 ///
-/// @param spawn_worker is called whenever a task needs an actor and none is idle.
+/// @param spawn_worker is called whenever a task needs an actor and none is idle. Spawn an actor
+///        that blocks, as in a wait for a lock or a run, with `caf::detached`.
 /// @throws std::invalid_argument if `size` is zero, or `jobs` is empty.
 caf::actor spawn_pool(caf::actor_system& system, endpoint servers, pool_options options,
                       std::function<caf::actor()> spawn_worker);
