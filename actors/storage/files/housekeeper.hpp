@@ -41,7 +41,7 @@ public:
     quick,   ///< Zeros with one sync at the end.
     urgent,  ///< No more zeros, because the log is about to need the segment.
   };
-  /// Is asked after each step. An empty function stands for `quick`.
+  /// A preparation calls this after each step. An empty function stands for `quick`.
   using urgency = std::function<haste()>;
 
   housekeeper(sdk::disk& disk, std::uint64_t instance, std::size_t snapshots_kept,

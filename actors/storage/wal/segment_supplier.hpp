@@ -37,7 +37,7 @@ private:
   std::string error_;  ///< The latest lack of space; empty once a segment was prepared after it.
   sdk::timer retry_timer_;
   sdk::timer gentle_timer_;
-  /// Of the latest preparation. The actor writes it, and the job reads it.
+  /// The latest preparation's haste. The actor writes it, and the job reads it.
   std::shared_ptr<std::atomic<housekeeper::haste>> haste_ =
       std::make_shared<std::atomic<housekeeper::haste>>();
 };

@@ -1,4 +1,4 @@
-/// What the actor of `groups::stateful` and its member tell each other about stored messages.
+/// The protocol for stored messages between the actor of `groups::stateful` and its member.
 #pragma once
 
 #include <cstdint>
@@ -20,7 +20,7 @@ struct stored_message {
   caf::message content;
 };
 
-/// What a save does besides changing the state and the alarm.
+/// The effects of a save, apart from the state and the alarm.
 struct save_extras {
   std::uint64_t handled = 0;  ///< The id of the message to remove, or zero.
   std::vector<outgoing_message> messages = {};

@@ -1,4 +1,4 @@
-/// What ends a blocking call before its answer.
+/// The conditions that end a blocking call before its answer.
 /// @internal Not part of the supported interface (docs/reference/interface.md).
 #pragma once
 

@@ -1,4 +1,4 @@
-/// What the handles of one client and one scheduler share.
+/// The state that the handles of one client and one scheduler share.
 #pragma once
 
 #include <algorithm>

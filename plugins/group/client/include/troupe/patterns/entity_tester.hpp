@@ -46,7 +46,7 @@ public:
   /// Moves the clock, and fires the alarms in the order of their times. As on a server, a failed
   /// wake or message repeats after 1 s, and that pause doubles up to a minute.
   void advance(milliseconds duration);
-  /// What `context::now` returns. It starts at 2026-01-01 00:00 UTC.
+  /// The time that `context::now` returns. It starts at 2026-01-01 00:00 UTC.
   [[nodiscard]] std::chrono::system_clock::time_point now() const;
 
   /// The next save of this key fails with `quota_exceeded`, and stores nothing.
@@ -58,7 +58,7 @@ public:
   [[nodiscard]] std::string state(const std::string& key) const;
   /// The number of successful saves of all keys.
   [[nodiscard]] std::size_t saves() const noexcept { return saves_; }
-  /// What the successful saves have passed to `context::commit`, in order.
+  /// The requests that the successful saves have passed to `context::commit`, in order.
   [[nodiscard]] const std::vector<recipe_write>& committed() const noexcept { return committed_; }
   /// The same for `context::send`. It includes the messages to other groups.
   [[nodiscard]] const std::vector<sent_message>& sent() const noexcept { return sent_; }
